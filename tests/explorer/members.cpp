@@ -20,6 +20,7 @@ std::uint8_t newest_change(PackedLog log) {
 
 Configuration configuration_after(const Shape& shape, std::uint8_t change) {
   Configuration configuration;
+  configuration.versions.cluster = kOldestClusterVersion;
   for (std::size_t id = 1; id <= shape.voters; ++id) configuration.voters.push_back({{id}, {}});
   for (std::size_t id = shape.voters + 1; id <= shape.voters + shape.learners; ++id) {
     configuration.learners.push_back({{id}, {}});
@@ -28,7 +29,9 @@ Configuration configuration_after(const Shape& shape, std::uint8_t change) {
   Membership goal = goal_of(shape);
   if (change == PackedLog::kGoal) {
     for (const Peer& peer : goal.voters) {
-      if (peer.id.value > shape.voters) configuration.learners.push_back(peer);
+      if (peer.id.value <= shape.voters) continue;
+      configuration.learners.push_back(peer);
+      configuration.joiners.push_back(peer.id);
     }
   } else {
     if (change == PackedLog::kJoint) configuration.outgoing_voters = configuration.voters;
@@ -56,7 +59,7 @@ Configuration configuration_with_twin(const Shape& shape, PackedLog log) {
   };
   const auto [incoming, outgoing] = twins_after(shape, log);
   Configuration configuration;
-  if (shape.has_metadata) configuration.versions.cluster = kNotesClusterVersion;
+  configuration.versions.cluster = kOldestClusterVersion;
   configuration.founder = shape.incarnation_of(1);
   configuration.voters = voters_with(incoming);
   if (newest_change(log) == PackedLog::kJoint) configuration.outgoing_voters = voters_with(outgoing);

@@ -14,11 +14,6 @@ namespace {
 /// More than a repair has rounds, so that the next one takes no answer for its own.
 constexpr std::uint64_t kRoundsOfLife = 16;
 
-/// The cluster neither raises its version nor holds it back.
-MemberVersions versions_of(const Shape& shape) {
-  return shape.has_metadata ? MemberVersions{{kNotesClusterVersion, 0}, kNotesClusterVersion} : MemberVersions{};
-}
-
 RecoveredState stored_state(const Shape& shape, NodeId id, const Disk& disk) {
   RecoveredState state;
   state.identity.node = shape.id_of(id.value);
@@ -64,7 +59,6 @@ void NodeModel::restart(const Restart& why, Outcome& outcome) {
   CoreStart start;
   start.now = now_;
   start.seed = id_.value;
-  start.versions = versions_of(shape_);
   start.recovered = stored_state(shape_, id_, disk_);
   protocol::Metadata metadata = protocol::adopt_metadata(start.recovered, why.is_suspicion_refuted).value();
   start.founder = metadata.founder;

@@ -34,7 +34,7 @@ InstallSnapshot snapshot_to(LogId last) {
 }  // namespace
 
 TEST_CASE("a follower behind the start of the log gets a snapshot in chunks, then the log (figure 5.3)") {
-  CoreOptions options;
+  base::CoreSettings options;
   options.snapshot_after_entries = 5;
   options.trailing_entries = 0;
   options.snapshot_chunk_bytes = 3;
@@ -186,7 +186,7 @@ TEST_CASE("absurd numbers from the network change nothing") {
 }
 
 TEST_CASE("large entries behind a snapshot are bounded in bytes") {
-  CoreOptions options;
+  base::CoreSettings options;
   options.snapshot_after_entries = 40;
   options.append_bytes_max = 30000;
   options.trailing_bytes_max = 30000;
@@ -203,7 +203,7 @@ TEST_CASE("large entries behind a snapshot are bounded in bytes") {
 }
 
 TEST_CASE("bytes count towards the next snapshot across restarts") {
-  CoreOptions options;
+  base::CoreSettings options;
   options.snapshot_after_bytes = 1000;
   const Identity identity{{}, {}, {1}, {}};
   const Configuration genesis{{{{1}, {}}}, {}, {}};
@@ -220,7 +220,7 @@ TEST_CASE("bytes count towards the next snapshot across restarts") {
 }
 
 TEST_CASE("an unreadable snapshot is not retried in a busy loop") {
-  CoreOptions options;
+  base::CoreSettings options;
   options.snapshot_after_entries = 5;
   options.trailing_entries = 0;
   CoreCluster cluster(3, options, 1);
@@ -243,7 +243,7 @@ namespace {
 
 /// The only node of a cluster, whose snapshots have the size `size`. Each of its steps is durable and applied at once.
 struct SingleNode {
-  SingleNode(const CoreOptions& options, std::uint64_t snapshot_size) : size(snapshot_size) {
+  SingleNode(const base::CoreSettings& options, std::uint64_t snapshot_size) : size(snapshot_size) {
     CoreCluster cluster(1, options, 1);
     REQUIRE(cluster.elect());
     core = cluster.leader()->core;
@@ -276,7 +276,7 @@ struct SingleNode {
 
 TEST_CASE("a small state is saved after a number of entries, a larger one when the log has outgrown it (5.1.2)") {
   constexpr std::uint64_t kEntryBytes = 1 + kEntryOverheadBytes;
-  CoreOptions options;
+  base::CoreSettings options;
   options.snapshot_after_entries = 5;
   options.snapshot_growth_factor = 2;
   SingleNode small(options, core::kSmallSnapshotBytes);
@@ -293,7 +293,7 @@ TEST_CASE("a small state is saved after a number of entries, a larger one when t
 TEST_CASE("the log behind a large snapshot is in proportion to its size, within the bounds in bytes") {
   constexpr std::uint64_t kEntryBytes = 1 + kEntryOverheadBytes;
   constexpr std::uint64_t kLarge = 2 * core::kSmallSnapshotBytes;
-  CoreOptions options;
+  base::CoreSettings options;
   options.snapshot_after_entries = 10000;
   options.trailing_entries = 3;
   options.trailing_entries_for_followers_max = 5;

@@ -52,7 +52,7 @@ struct Receiver {
 
 /// A leader that sends a snapshot to a follower. No part arrives, and the test plays the follower.
 struct Transfer {
-  explicit Transfer(CoreOptions options) : cluster(3, prepared(options), 1) {
+  explicit Transfer(base::CoreSettings options) : cluster(3, prepared(options), 1) {
     REQUIRE(cluster.elect());
     leader = cluster.leader();
     behind = &other_than(cluster, *leader);
@@ -69,7 +69,7 @@ struct Transfer {
     last = leader->core->status().snapshot;
     sent.clear();
   }
-  static CoreOptions prepared(CoreOptions options) {
+  static base::CoreSettings prepared(base::CoreSettings options) {
     options.snapshot_after_entries = 5;
     options.trailing_entries = 0;
     options.snapshot_chunk_bytes = 1;
@@ -180,7 +180,7 @@ TEST_CASE("a follower whose disk was full accepts no snapshot for a while") {
 }
 
 TEST_CASE("late and repeated replies do not repeat parts of a snapshot") {
-  CoreOptions options;
+  base::CoreSettings options;
   options.snapshot_chunks_in_flight_max = 1;
   Transfer transfer(options);
   CHECK(transfer.parts_after(2) == Parts{2});
@@ -191,7 +191,7 @@ TEST_CASE("late and repeated replies do not repeat parts of a snapshot") {
 }
 
 TEST_CASE("a leader sends several parts at a time, once the follower has said where to continue") {
-  CoreOptions options;
+  base::CoreSettings options;
   options.snapshot_chunks_in_flight_max = 3;
   Transfer transfer(options);
   CHECK(transfer.parts_after(1) == Parts{1, 2, 3});
@@ -201,7 +201,7 @@ TEST_CASE("a leader sends several parts at a time, once the follower has said wh
 }
 
 TEST_CASE("a leader repeats parts that overtook each other as soon as all of them are answered") {
-  CoreOptions options;
+  base::CoreSettings options;
   options.snapshot_chunks_in_flight_max = 3;
   Transfer transfer(options);
   REQUIRE(transfer.parts_after(1) == Parts{1, 2, 3});
@@ -212,14 +212,14 @@ TEST_CASE("a leader repeats parts that overtook each other as soon as all of the
 }
 
 TEST_CASE("a follower that has a part of the snapshot gets only the rest") {
-  CoreOptions options;
+  base::CoreSettings options;
   options.snapshot_chunks_in_flight_max = 2;
   Transfer transfer(options);
   CHECK(transfer.parts_after(5) == Parts{5, 6});
 }
 
 TEST_CASE("after a loss, the leader sends one part again and waits for the reply") {
-  CoreOptions options;
+  base::CoreSettings options;
   options.snapshot_chunks_in_flight_max = 3;
   Transfer transfer(options);
   CHECK(transfer.parts_after(1) == Parts{1, 2, 3});
@@ -250,7 +250,7 @@ TEST_CASE("a follower that has nothing of a snapshot yet gets the newest one") {
 }
 
 TEST_CASE("a follower that refuses the end of a snapshot gets the newest one, because the other may be damaged") {
-  CoreOptions options;
+  base::CoreSettings options;
   options.snapshot_chunks_in_flight_max = 1;
   Transfer transfer(options);
   std::uint64_t size = 0;
@@ -269,7 +269,7 @@ TEST_CASE("a follower that refuses the end of a snapshot gets the newest one, be
 }
 
 TEST_CASE("a snapshot is sent no faster than the options allow") {
-  CoreOptions options;
+  base::CoreSettings options;
   options.snapshot_chunks_in_flight_max = 4;
   options.snapshot_bytes_per_second_max = 20;  // a part every 50 ms
   Transfer transfer(options);
@@ -284,7 +284,7 @@ TEST_CASE("a snapshot is sent no faster than the options allow") {
 }
 
 TEST_CASE("the log after a snapshot that is being sent stays, however many entries it has") {
-  CoreOptions options;
+  base::CoreSettings options;
   options.trailing_entries_for_followers_max = 0;
   Transfer transfer(options);
   transfer.write(30);
@@ -296,7 +296,7 @@ TEST_CASE("the log after a snapshot that is being sent stays, however many entri
 }
 
 TEST_CASE("the log after a snapshot that is being sent stays only within the limit in bytes") {
-  CoreOptions options;
+  base::CoreSettings options;
   options.append_bytes_max = 10000;
   options.trailing_bytes_max = 30000;
   Transfer transfer(options);
@@ -312,7 +312,7 @@ TEST_CASE("the log after a snapshot that is being sent stays only within the lim
 }
 
 TEST_CASE("a silent follower that needs a snapshot is sent nothing until it answers") {
-  CoreOptions options;
+  base::CoreSettings options;
   options.snapshot_after_entries = 5;
   options.trailing_entries = 0;
   CoreCluster cluster(3, options, 1);

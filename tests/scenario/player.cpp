@@ -138,7 +138,8 @@ std::string Player::under_way() {
 
 namespace {
 
-void set_option(const Statement& statement, const std::string& name, const std::string& value, CoreOptions& options) {
+void set_option(const Statement& statement, const std::string& name, const std::string& value,
+                base::CoreSettings& options) {
   if (name == "pre_vote") {
     options.pre_vote = yes_or_no(statement, value);
   } else if (name == "check_quorum") {
@@ -172,7 +173,7 @@ void Player::cluster(const Statement& statement) {
   if (cluster_) statement.fail("there is a cluster already");
   const std::uint64_t count = number_of(statement, statement.arguments[0]);
   if (count < 1 || count > 9) statement.fail("a cluster has 1 to 9 nodes");
-  CoreOptions options;
+  base::CoreSettings options;
   options.snapshot_chunk_bytes = 3;
   options.snapshot_chunks_in_flight_max = 1;
   for (const auto& [name, value] : statement.fields) set_option(statement, name, value, options);

@@ -1,5 +1,6 @@
 #include "support/core_cluster.hpp"
 
+#include "core/input.hpp"
 #include "core/state.hpp"
 
 #include <libraft/codec.hpp>
@@ -28,7 +29,8 @@ void add_marks(CoreCluster::MarkCounts& counts, const Core& core) {
 
 }  // namespace
 
-CoreCluster::CoreCluster(std::size_t voters, CoreOptions options, std::uint64_t seed) : options_(options), seed_(seed) {
+CoreCluster::CoreCluster(std::size_t voters, const base::CoreSettings& options, std::uint64_t seed)
+    : options_(options), seed_(seed) {
   passes = [](const Message&) { return true; };
   holds = [](const Message&) { return false; };
   Configuration genesis;
@@ -319,7 +321,7 @@ void CoreCluster::restart(CoreNode& node) {
   CoreStart start{recovered, node.applied, false, ++seed_ * 7919 + node.id.value, now_};
   start.cluster_exists = node.cluster_exists;
   start.founder = node.disk.founder;
-  node.core.emplace(options_, start);
+  node.core.emplace(core::make_core(options_, start, {}));
   if (on_restart) on_restart(node, start);
 }
 

@@ -2,6 +2,7 @@
 // write. The cluster checks the safety rules of Raft after every move, with the members that the nodes have then.
 #pragma once
 
+#include "base/limits.hpp"
 #include "core/marks.hpp"
 #include "core/members.hpp"
 #include "node/inspection.hpp"
@@ -59,7 +60,7 @@ enum class Evidence { certain, suspected };
 
 class CoreCluster {
  public:
-  CoreCluster(std::size_t voters, CoreOptions options, std::uint64_t seed);
+  CoreCluster(std::size_t voters, const base::CoreSettings& options, std::uint64_t seed);
   /// Adds a node that waits to become a member. It has the next id.
   CoreNode& add_node();
   /// Starts a second incarnation of `node` beside it, with an empty disk. Messages for the id reach both. Call it after
@@ -167,7 +168,7 @@ class CoreCluster {
   void check_read(const CoreNode& node, const ReadOutcome& read) const;
   void apply(CoreNode& node, const Entries& entries);
 
-  CoreOptions options_;
+  base::CoreSettings options_;
   std::uint64_t seed_;
   MarkCounts marks_of_the_dead_{};
   TimePoint now_{};

@@ -88,8 +88,8 @@ void add_tally(Hasher& hasher, const Named& named, const VoteTally& tally) {
 
 void add_progress(Hasher& hasher, const Progress& progress) {
   hasher.add(progress.disk().value);
-  // A follower that was never heard and one with the default versions allow the same steps in a cluster with those.
-  const MemberVersions versions = progress.versions().value_or(MemberVersions{});
+  // A follower that was never heard and one at the floor allow the same steps in a cluster at the floor.
+  const MemberVersions versions = progress.versions().value_or(CoreStart{}.versions);
   add_versions(hasher, versions.newest);
   hasher.add(versions.allowed);
   hasher.add(progress.is_caught_up() ? 1 : 0);
@@ -121,7 +121,7 @@ void add_progress(Hasher& hasher, const Progress& progress) {
 
 void add_leader(Hasher& hasher, const Named& named, const Leader& leader) {
   hasher.add(leader.term_start.value);
-  if (leader.founding) hasher.add(leader.founding->wait_until ? 2 : 1);
+  if (leader.founding) hasher.add(1);
   hasher.add(leader.read_sequence);
   hasher.add(leader.reads.size());
   for (const WaitingRead& read : leader.reads) {

@@ -20,7 +20,7 @@ namespace libraft {
 /// The oldest version of the encoding, which is its first byte.
 ///
 /// An encoding with a configuration has the cluster version of that configuration instead, up to
-/// kNewestClusterVersion. A message with a note has kNotesClusterVersion. Decoding another version returns
+/// kNewestClusterVersion. A message with a note has version 4. Decoding another version returns
 /// `errc::unsupported_version`.
 inline constexpr std::uint8_t kCodecVersion = 2;
 

@@ -75,12 +75,6 @@ struct AddressHistory {
   friend bool operator==(const AddressHistory&, const AddressHistory&) = default;
 };
 
-// With optimisation, g++ 12 wrongly warns of this destructor in programs that call `options.bootstrap.emplace()`.
-#if defined(__GNUC__) && !defined(__clang__)
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
-#endif
-
 /// The members of a cluster (Ongaro's thesis, §4).
 ///
 /// Voters elect the leader and decide what is committed. Learners receive the log but do not vote.
@@ -88,31 +82,27 @@ struct AddressHistory {
 /// While a cluster changes its voters (joint consensus, §4.3), each decision needs a majority of `voters` and a
 /// majority of `outgoing_voters`. To start a new cluster, set only `voters`, and `learners` if there are any.
 struct Configuration {
-  std::vector<Peer> voters;             ///< the voters; in joint consensus, the new voters
-  std::vector<Peer> outgoing_voters;    ///< in joint consensus, the old voters; otherwise empty
-  std::vector<Peer> learners;           ///< the members that do not vote
-  std::optional<Membership> goal = {};  ///< during a change: the members that were asked for; otherwise nullopt
+  std::vector<Peer> voters = {};           ///< the voters; in joint consensus, the new voters
+  std::vector<Peer> outgoing_voters = {};  ///< in joint consensus, the old voters; otherwise empty
+  std::vector<Peer> learners = {};         ///< the members that do not vote
+  std::optional<Membership> goal = {};     ///< during a change: the members that were asked for; otherwise nullopt
   /// A random number that identifies the cluster, together with its ClusterId. Leave it zero: the first leader sets it.
   /// If you start a second cluster with the same ClusterId by mistake, this number differs, and the nodes of the two
   /// clusters refuse each other's messages.
   Incarnation founder = {};
   /// The versions of the cluster from this configuration on. Leave them as they are: the leader raises them.
   Versions versions = {};
-  /// The leader maintains it. It is empty before cluster version 3.
+  /// The leader maintains it.
   AddressHistory addresses = {};
   /// The learners that the change in progress has added, and that leave again if it is cancelled. The leader maintains
-  /// the list. It is empty before cluster version 7.
+  /// the list.
   std::vector<NodeId> joiners = {};
   /// The attributes of the members that do not have the default ones, ascending by id. Read them with attributes_of().
-  /// Those in NodeOptions::bootstrap take effect when the cluster reaches kAttributesClusterVersion.
+  /// Those in NodeOptions::bootstrap take effect with the first entry of the cluster.
   std::vector<MemberAttributes> attributes = {};
 
   friend bool operator==(const Configuration&, const Configuration&) = default;
 };
-
-#if defined(__GNUC__) && !defined(__clang__)
-#pragma GCC diagnostic pop
-#endif
 
 /// Returns the attributes of the member `id`, or the default ones.
 [[nodiscard]] LIBRAFT_EXPORT MemberAttributes attributes_of(const Configuration& configuration, NodeId id);

@@ -356,21 +356,22 @@ struct CoreStart {
   bool apply_durable_only = false;
   std::uint64_t seed = 0;  ///< the seed of the random election timeouts
   TimePoint now;           ///< the current time
-  /// The versions that the driver, with its storage, transport and state machine, supports and allows. The default
-  /// keeps the cluster at kBaseClusterVersion.
-  MemberVersions versions = {};
+  /// The versions that the driver, with its storage, transport and state machine, supports and allows. They must
+  /// include kOldestClusterVersion.
+  ///
+  /// If they allow more than all members are known to support, a leader with an empty log first asks the members for
+  /// theirs; see CoreStatus::awaits_floor.
+  MemberVersions versions = {{kOldestClusterVersion, 0}, kOldestClusterVersion};
   /// See NodeOptions::cluster_exists.
   bool cluster_exists = false;
   /// The last CoreStatus::founder that the driver has stored; zero if there is none.
   Incarnation founder = {};
-  /// The newest cluster version with which this node bootstraps; see NodeOptions::founds_with_newest_versions.
-  /// Above kBaseClusterVersion, a leader with an empty log asks the members for their versions before it appends the
-  /// first entry, and refuses proposals with `errc::overloaded` meanwhile.
-  std::uint32_t founding_version_max = kBaseClusterVersion;
-  /// The members get these attributes if this node raises the cluster to kAttributesClusterVersion.
+  /// The members get these attributes with the first configuration that can have any.
   std::vector<MemberAttributes> first_attributes = {};
-  /// A first member that does not answer at the bootstrap is presumed to support this cluster version.
-  std::uint32_t presumed_version = kComparisonsClusterVersion;
+  /// All first members are known to support and allow this cluster version. A new cluster begins at least with it.
+  std::uint32_t known_cluster_version = kOldestClusterVersion;
+  /// A leader raises a lower state machine version to this one before it takes commands, and waits for no member.
+  std::uint32_t state_machine_floor = 0;
 };
 
 /// Returns the recovered state for a log that is kept in memory, for programs that drive a Core without a Storage.
@@ -422,6 +423,10 @@ struct CoreStatus {
   /// has stepped down for this reason and does not campaign yet.
   bool is_replication_stalled = false;
   Health health = {};  ///< as Core::set_health set it
+  /// True if this node leads, and has yet to append a configuration with kOldestClusterVersion and
+  /// CoreStart::state_machine_floor, because the cluster is new or its data are old. It refuses proposals with
+  /// `errc::overloaded` meanwhile.
+  bool awaits_floor = false;
 
   friend bool operator==(const CoreStatus&, const CoreStatus&) = default;
 };
@@ -502,7 +507,7 @@ class LIBRAFT_EXPORT Core {
   [[nodiscard]] const ConfigurationAt& configuration() const;
   /// Returns the newest configuration that this node knows to be committed.
   [[nodiscard]] const ConfigurationAt& committed_configuration() const;
-  /// Returns which members have moved. Before cluster version 3, this is more than configuration() records.
+  /// Returns which members have moved. For old data, this can be more than configuration() records.
   [[nodiscard]] AddressHistory address_history() const;
 
   /// Compares the whole state, including timers and random state. Equal cores behave equally from then on.

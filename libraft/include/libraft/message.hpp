@@ -84,7 +84,7 @@ struct AppendEntries {
 /// Answers an AppendEntries.
 ///
 /// An acceptance does not need `rejected`, and a refusal does not need `match`. The unused one announces the
-/// MemberVersions of the sender, because release 0.1.0 ignores it. The `hint` of an acceptance may announce its
+/// MemberVersions of the sender. The `hint` of an acceptance may announce its
 /// timers. A transport must carry all fields.
 struct AppendEntriesReply {
   Term term;              ///< the term of the replying node
@@ -168,8 +168,7 @@ using MessageBody =
 struct Message {
   Routing route;     ///< the sender and the receiver
   MessageBody body;  ///< the content
-  /// Data for the receiving RaftNode, outside of the protocol of the core; opaque to transports. It is empty before
-  /// cluster version 4.
+  /// Data for the receiving RaftNode, outside of the protocol of the core; opaque to transports.
   ///
   /// A note of its own travels with a ReadIndex of term zero, and its answer with the ReadIndexReply. A note can be as
   /// large as the entries of a message.

@@ -75,7 +75,7 @@ struct Transport {
 
   /// Starts to send and receive messages as the node `self`.
   ///
-  /// From cluster version 4 on, a running node can change its incarnation. Carry those in the routes unchanged, and do
+  /// A running node can change its incarnation. Carry those in the routes unchanged, and do
   /// not compare them with that of `self`.
   ///
   /// `sink` stays valid until `stop` returns. If `start` fails, it must leave the transport stopped, as after `stop`.
@@ -106,10 +106,10 @@ struct Transport {
   [[nodiscard]] virtual std::string error_detail() const { return {}; }
 
   /// Returns the newest cluster version whose messages this transport carries whole. The cluster does not rise above
-  /// it.
+  /// it. With less than kOldestClusterVersion, the node does not start.
   ///
   /// If you send messages with encode(), return kNewestClusterVersion. If you send their fields one by one, return the
-  /// number of the version that you wrote the code for.
+  /// number of the version that you wrote the code for. A wrapper returns that of the transport that it wraps.
   [[nodiscard]] virtual std::uint32_t newest_cluster_version() const = 0;
 
   /// Returns when the first of the certificates in use expires, or nullopt if there are none. The node asks several

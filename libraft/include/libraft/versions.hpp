@@ -42,7 +42,8 @@ struct MemberVersions {
   [[nodiscard]] bool holds() const { return allowed == kUnsetClusterVersion; }
   /// Returns true if the member can belong to a cluster with these versions.
   [[nodiscard]] bool supports(const Versions& versions) const {
-    return newest.cluster >= versions.cluster && newest.state_machine >= versions.state_machine;
+    return newest.cluster >= kOldestClusterVersion && newest.cluster >= versions.cluster &&
+           newest.state_machine >= versions.state_machine;
   }
 
   friend bool operator==(const MemberVersions&, const MemberVersions&) = default;

@@ -1,10 +1,12 @@
 // The bounds of a node for which no user needs another value. Tests and the simulator lower them to reach rare paths.
 #pragma once
 
+#include <libraft/options.hpp>
 #include <libraft/types.hpp>
 
 #include <chrono>
 #include <cstddef>
+#include <utility>
 
 namespace libraft::base {
 
@@ -21,12 +23,24 @@ struct Limits {
   std::size_t snapshot_chunk_bytes = 256u << 10;
   /// One write to the storage. It bounds the time of one sync.
   std::size_t write_bytes_max = 4u << 20;
-  /// The damaged entries that a node fetches from its peers and holds in memory. For more, it waits for a leader.
-  std::size_t repair_bytes_max = 256u << 20;
   /// How often the node retries a write, a restore, a repair or its start while the disk is full.
   Duration no_space_retry_interval = std::chrono::milliseconds(500);
 
   friend bool operator==(const Limits&, const Limits&) = default;
+};
+
+/// All that a core runs with.
+struct CoreSettings : CoreOptions, Limits {
+  CoreSettings(const CoreOptions& options = {}, const Limits& limits = {}) : CoreOptions(options), Limits(limits) {}
+
+  friend bool operator==(const CoreSettings&, const CoreSettings&) = default;
+};
+
+/// All that a node runs with. Its parts keep a reference, so no temporary may stand for it.
+struct NodeSettings : NodeOptions, Limits {
+  NodeSettings() = default;
+  explicit NodeSettings(NodeOptions options, const Limits& limits = {})
+      : NodeOptions(std::move(options)), Limits(limits) {}
 };
 
 }  // namespace libraft::base

@@ -12,7 +12,7 @@ namespace libraft::base {
 /// Writes the lowest `bytes` bytes of `value` to `to`. `bytes` is at most 8.
 inline void put_number(char* to, std::uint64_t value, std::size_t bytes = 8) {
   if constexpr (std::endian::native == std::endian::little) {
-    std::memcpy(to, &value, bytes);  // g++ 12 does not turn the loop into one store
+    std::memcpy(to, &value, bytes);  // g++ does not turn the loop into one store
   } else {
     for (std::size_t i = 0; i < bytes; ++i) to[i] = static_cast<char>(value >> (8 * i));
   }

@@ -2,6 +2,7 @@
 #include <libraft/codec.hpp>
 
 #include "codec/data.hpp"
+#include "codec/old_versions.hpp"
 #include "codec/pieces.hpp"
 
 #include <algorithm>
@@ -213,7 +214,7 @@ std::uint8_t version_of(const MessageBody& body) {
   return chunk == nullptr ? kCodecVersion : version_of(chunk->meta);
 }
 std::uint8_t version_of(const Message& message) {
-  return message.note.empty() ? version_of(message.body) : static_cast<std::uint8_t>(kNotesClusterVersion);
+  return message.note.empty() ? version_of(message.body) : static_cast<std::uint8_t>(codec::kNotesVersion);
 }
 std::uint8_t version_of(const Entry&) {
   return kCodecVersion;
@@ -224,7 +225,7 @@ std::uint8_t version_of(const Entries&) {
 
 Message read_message(Reader& in) {
   const std::uint8_t number = in.byte("the kind of a message");
-  if (number != kNotedKind || in.version() != kNotesClusterVersion) return read_plain_message(in, number);
+  if (number != kNotedKind || in.version() != codec::kNotesVersion) return read_plain_message(in, number);
   const Reader::Version outer = in.enter_nested();
   Message message = read_plain_message(in, in.byte("the kind of a message"));
   if (version_of(message.body) != in.version()) in.refuse_version();

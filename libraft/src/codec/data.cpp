@@ -1,5 +1,7 @@
 #include "codec/data.hpp"
 
+#include "codec/old_versions.hpp"
+
 #include <limits>
 #include <string>
 #include <utility>
@@ -52,7 +54,7 @@ constexpr std::uint8_t kHasGoal = 1;
 constexpr std::uint8_t kHasAttributes = 2;
 
 std::uint8_t read_parts(Reader& in) {
-  if (in.version() < kAttributesClusterVersion) return in.boolean("the presence of a goal") ? kHasGoal : 0;
+  if (in.version() < kAttributesVersion) return in.boolean("the presence of a goal") ? kHasGoal : 0;
   const std::size_t start = in.at();
   const std::uint8_t parts = in.byte("the parts of a configuration");
   if (parts > (kHasGoal | kHasAttributes)) in.fail(errc::malformed, "an unknown part of a configuration", start);
@@ -165,20 +167,18 @@ void write(Writer& out, const Configuration& configuration) {
   write_peers(out, configuration.voters);
   write_peers(out, configuration.outgoing_voters);
   write_peers(out, configuration.learners);
-  const bool has_attributes =
-      !configuration.attributes.empty() && configuration.versions.cluster >= kAttributesClusterVersion;
+  const bool has_attributes = !configuration.attributes.empty() && configuration.versions.cluster >= kAttributesVersion;
   out.byte(static_cast<std::uint8_t>((configuration.goal ? kHasGoal : 0) | (has_attributes ? kHasAttributes : 0)));
   if (configuration.goal) {
     write_peers(out, configuration.goal->voters);
     write_peers(out, configuration.goal->learners);
   }
   out.fixed(configuration.founder.value);
-  if (configuration.versions.cluster == kBaseClusterVersion) return;
+  if (configuration.versions.cluster == kCodecVersion) return;
   out.varint(configuration.versions.state_machine);
   write_ids(out, configuration.addresses.unmoved);
   write_ids(out, configuration.addresses.moved);
-  if (configuration.goal && configuration.versions.cluster >= kJoinersClusterVersion)
-    write_ids(out, configuration.joiners);
+  if (configuration.goal && configuration.versions.cluster >= kAttributesVersion) write_ids(out, configuration.joiners);
   if (has_attributes) write_attributes(out, configuration.attributes);
 }
 
@@ -195,7 +195,7 @@ Configuration read_configuration(Reader& in) {
     configuration.goal->learners = read_peers(in, "the number of learners in the goal");
   }
   configuration.founder = Incarnation{in.fixed("the bootstrap id")};
-  if (in.version() == kBaseClusterVersion) return configuration;
+  if (in.version() == kCodecVersion) return configuration;
   const std::size_t start = in.at();
   const std::uint64_t state_machine = in.varint("the version of the state machine");
   if (state_machine > std::numeric_limits<std::uint32_t>::max()) {
@@ -204,7 +204,7 @@ Configuration read_configuration(Reader& in) {
   configuration.versions = {in.version(), static_cast<std::uint32_t>(state_machine)};
   configuration.addresses.unmoved = read_ids(in, "the number of unmoved members");
   configuration.addresses.moved = read_ids(in, "the number of moved nodes");
-  if (configuration.goal && in.version() >= kJoinersClusterVersion) {
+  if (configuration.goal && in.version() >= kAttributesVersion) {
     configuration.joiners = read_ids(in, "the number of joiners");
   }
   if ((parts & kHasAttributes) != 0) configuration.attributes = read_attributes(in);

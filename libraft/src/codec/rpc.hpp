@@ -24,7 +24,7 @@ struct Declined {
   friend bool operator==(const Declined&, const Declined&) = default;
 };
 
-/// Only asks for a reply. Each release answers it, through its core if it has one.
+/// Only asks for a reply. A node answers it through its core, if it has one.
 struct Probe {
   friend bool operator==(const Probe&, const Probe&) = default;
 };
@@ -223,7 +223,7 @@ struct Relayed {
 
 /// Answers the Handshake of another cluster, from which that of the sender was recovered.
 struct Recovered {
-  LogIndex commit;  ///< release 0.11.0 yields if it lies beyond its own log
+  LogIndex commit;  ///< of the sender
 
   friend bool operator==(const Recovered&, const Recovered&) = default;
 };

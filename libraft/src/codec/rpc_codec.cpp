@@ -170,9 +170,9 @@ bool is_carrier(const MessageBody& body) {
 
 }  // namespace
 
-Unpacked unpack(const Message& message, bool reads_notes) {
+Unpacked unpack(const Message& message) {
   Unpacked unpacked;
-  if (!message.note.empty() && reads_notes) {
+  if (!message.note.empty()) {
     Result<Body> body = from_note(message.note);
     unpacked.error = body.error();
     unpacked.is_for_core = !is_carrier(message.body);

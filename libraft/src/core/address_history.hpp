@@ -1,7 +1,7 @@
 // Derives the AddressHistory of a cluster from its configurations.
 //
-// From cluster version 3 on, each configuration carries the history. Before that, a node knows only what it has seen
-// since the oldest configuration in its storage.
+// Each configuration carries the history. Old data lack it, and a node then knows only what it has seen since the
+// oldest configuration in its storage.
 #pragma once
 
 #include <libraft/configuration.hpp>

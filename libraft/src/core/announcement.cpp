@@ -7,7 +7,7 @@
 namespace libraft::core {
 namespace {
 
-// From the lowest bit on: the newest and the allowed cluster version, as their distances from the base version, the
+// From the lowest bit on: the newest and the allowed cluster version, as their distances from the unset one, the
 // version of the state machine, the impairment and the readiness. Readers ignore the bits above. 53 bits stay exact in
 // JSON.
 constexpr int kAllowedShift = 8;
@@ -30,8 +30,8 @@ Duration from_micros(std::uint64_t micros) {
 }  // namespace
 
 void announce(const MemberVersions& versions, AppendEntriesReply& reply) {
-  const std::uint64_t newest = static_cast<std::uint8_t>(versions.newest.cluster - kBaseClusterVersion);
-  const std::uint64_t allowed = static_cast<std::uint8_t>(versions.allowed - kBaseClusterVersion);
+  const std::uint64_t newest = static_cast<std::uint8_t>(versions.newest.cluster - kUnsetClusterVersion);
+  const std::uint64_t allowed = static_cast<std::uint8_t>(versions.allowed - kUnsetClusterVersion);
   const std::uint64_t state_machine = versions.newest.state_machine;
   LogIndex& unused = reply.accepted ? reply.rejected : reply.match;
   unused.value = newest | allowed << kAllowedShift | state_machine << kStateMachineShift;

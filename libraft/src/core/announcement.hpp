@@ -11,9 +11,9 @@ namespace libraft::core {
 
 /// Puts `versions` into the index that this reply does not use.
 LIBRAFT_EXPORT void announce(const MemberVersions& versions, AppendEntriesReply& reply);
-/// Returns the versions of the sender. A node of release 0.1.0 leaves the index zero, which stands for the default.
+/// Returns the versions of the sender.
 [[nodiscard]] LIBRAFT_EXPORT MemberVersions announcement_in(const AppendEntriesReply& reply);
-/// Adds an impairment to the announcement in `reply`. A node that does not know impairments ignores it.
+/// Adds an impairment to the announcement in `reply`.
 LIBRAFT_EXPORT void announce(Impairment impairment, AppendEntriesReply& reply);
 [[nodiscard]] LIBRAFT_EXPORT Impairment impairment_in(const AppendEntriesReply& reply);
 

@@ -1,5 +1,7 @@
 #include "core/cluster_version.hpp"
 
+#include "codec/old_versions.hpp"
+
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -7,70 +9,31 @@
 namespace libraft::core {
 namespace {
 
-/// All releases since 0.6.0 support it, and it has every function of RaftNode.
-constexpr std::uint32_t kPresumedClusterVersion = kComparisonsClusterVersion;
-
-bool holds(const MemberVersions& member) {
-  return member.allowed == kBaseClusterVersion;
+Versions at_least(const Versions& versions, const Versions& least) {
+  return {std::max(versions.cluster, least.cluster), std::max(versions.state_machine, least.state_machine)};
 }
 
-/// Releases 0.5.0 to 0.10.0 begin with the state machine version of their own, even if the log has a lower one.
-bool begins_with_own_version(const MemberVersions& member) {
-  return member.allowed == member.newest.cluster && member.allowed >= kSessionsClusterVersion &&
-         member.allowed < kAlignedWritesClusterVersion;
+Versions floor_of(const State& state) {
+  return {kOldestClusterVersion, state.known_versions.state_machine};
 }
 
-/// `founders` are the members that have answered. A silent one may run an older release, and one with a hold may
-/// return to it. Each of them limits the cluster to versions that such a release has.
-Versions first_versions(const State& state, const std::vector<MemberVersions>& founders, bool is_any_silent) {
-  Versions common{state.founding_version_max, state.versions.newest.state_machine};
+/// A member with a hold may return to the previous release, so only the known cluster version is certain for it.
+Versions first_versions(const State& state, const std::vector<MemberVersions>& founders) {
+  Versions common = state.versions.newest;
   for (const MemberVersions& founder : founders) {
-    common.cluster = std::min(common.cluster, holds(founder) ? founder.newest.cluster : founder.allowed);
+    common.cluster = std::min(common.cluster, founder.allowed);
     common.state_machine = std::min(common.state_machine, founder.newest.state_machine);
   }
-  if (common.cluster == kBaseClusterVersion) return {};
-  if (is_any_silent) common.cluster = std::min(common.cluster, state.presumed_version);
-  if (std::any_of(founders.begin(), founders.end(), holds)) {
-    common.cluster = std::min(common.cluster, kPresumedClusterVersion);
-  }
-  if (std::any_of(founders.begin(), founders.end(), begins_with_own_version)) return common;
-  // A hold leads back to the release of an older founder. Without such a founder, that release is unknown.
-  const bool ends_a_hold = std::any_of(founders.begin(), founders.end(), [&](const MemberVersions& founder) {
-    return holds(founder) && founder.newest.state_machine == common.state_machine;
+  // A hold leads back to the state machine of an older founder. Without such a founder, that version is unknown.
+  const bool ends_a_hold = std::ranges::any_of(founders, [&](const MemberVersions& founder) {
+    return founder.holds() && founder.newest.state_machine == common.state_machine;
   });
-  if (is_any_silent || ends_a_hold) common.state_machine = 0;
-  return common;
+  if (ends_a_hold) common.state_machine = 0;
+  return at_least(common, state.known_versions);
 }
 
-}  // namespace
-
-void begin_founding(Context& context, Configuration first) {
-  // Members that run answer within a round trip and a write. Commands wait meanwhile.
-  context.leader()->founding = Founding{std::move(first), context.now + context.state.options.election_timeout / 4};
-}
-
-void advance_founding(Context& context) {
-  const State& state = context.state;
-  Leader& leader = *context.leader();
-  std::optional<TimePoint>& wait_until = leader.founding->wait_until;
-  if (wait_until && context.now >= *wait_until) wait_until.reset();
-  std::vector<MemberVersions> founders{state.versions};
-  bool is_any_silent = false;
-  for (const auto& [id, progress] : leader.followers) {
-    if (progress.versions()) founders.push_back(*progress.versions());
-    is_any_silent = is_any_silent || !progress.versions();
-  }
-  const auto answers = [](const Progress& progress) { return progress.versions() ? 1 : 0; };
-  if (is_any_silent && (wait_until || leader.followers.quorum(state.configuration(), state.disk(), 1, answers) == 0)) {
-    return;
-  }
-  Configuration first = std::move(leader.founding->first);
-  leader.founding.reset();
-  first.versions = first_versions(state, founders, is_any_silent);
-  append_configuration(context, std::move(first));
-}
-
-Versions agreed_versions(Context& context) {
+/// Returns the versions in force unless all members allow higher ones.
+Versions common_versions(Context& context) {
   const State& state = context.state;
   const Versions& now = state.configuration().versions;
   Versions common{state.versions.allowed, state.versions.newest.state_machine};
@@ -81,13 +44,52 @@ Versions agreed_versions(Context& context) {
     common.cluster = std::min(common.cluster, progress.versions()->allowed);
     common.state_machine = std::min(common.state_machine, progress.versions()->newest.state_machine);
   }
-  // A member that is too old for one of the present versions holds the other one back too.
-  const bool is_too_old = common.cluster < now.cluster || common.state_machine < now.state_machine;
-  return common.cluster == kBaseClusterVersion || is_too_old ? now : common;
+  // A member that holds or is too old for one of the versions holds the other one back too.
+  const bool is_too_old = common != at_least(common, at_least(now, floor_of(state)));
+  return is_too_old ? now : common;
+}
+
+}  // namespace
+
+bool reaches_floor(const State& state, const Configuration& configuration) {
+  return configuration.versions == at_least(configuration.versions, floor_of(state));
+}
+
+bool precedes_attributes(const Configuration& configuration) {
+  return configuration.versions.cluster < codec::kAttributesVersion;
+}
+
+void begin_founding(Context& context, Configuration first) {
+  // Members that run answer within a round trip and a write. Commands wait meanwhile.
+  context.leader()->founding = Founding{std::move(first), context.now + context.state.options.election_timeout / 4};
+  advance_founding(context);
+}
+
+void advance_founding(Context& context) {
+  const State& state = context.state;
+  Leader& leader = *context.leader();
+  std::vector<MemberVersions> founders{state.versions};
+  bool is_any_silent = false;
+  for (const auto& [id, progress] : leader.followers) {
+    if (progress.versions()) founders.push_back(*progress.versions());
+    is_any_silent = is_any_silent || !progress.versions();
+  }
+  // The answer of an older state machine tells where the hold of this node leads back to.
+  const Versions best{state.versions.allowed, state.versions.newest.state_machine};
+  const bool could_gain = at_least(best, state.known_versions) != state.known_versions;
+  if (is_any_silent && could_gain && context.now < leader.founding->wait_until) return;
+  Configuration first = std::move(leader.founding->first);
+  leader.founding.reset();
+  first.versions = is_any_silent ? state.known_versions : first_versions(state, founders);
+  append_configuration(context, std::move(first));
+}
+
+Versions agreed_versions(Context& context) {
+  return at_least(common_versions(context), floor_of(context.state));
 }
 
 bool cannot_read_log(const State& state, const Progress& progress) {
-  return progress.versions() && progress.versions()->newest.cluster < state.configuration().versions.cluster;
+  return progress.versions() && !progress.versions()->supports({state.configuration().versions.cluster, 0});
 }
 
 }  // namespace libraft::core

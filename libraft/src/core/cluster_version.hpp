@@ -1,4 +1,5 @@
-// The versions of the cluster: with which it begins, when a leader may raise them, and which followers are too old.
+// The versions of the cluster: with which it begins, how old data reach the floor, when a leader may raise them
+// further, and which followers are too old.
 //
 // The thesis has no such rule. It follows the state machine versions of LogCabin and the cluster version of etcd.
 #pragma once
@@ -9,14 +10,20 @@
 
 namespace libraft::core {
 
+/// Returns true if commands may follow this configuration. No version below the floor has rules for them but those of
+/// replay (docs/decisions/0022).
+[[nodiscard]] bool reaches_floor(const State& state, const Configuration& configuration);
+/// Returns true if the attributes of CoreStart go into the configuration after this one.
+[[nodiscard]] bool precedes_attributes(const Configuration& configuration);
+
 /// On a new leader with an empty log: holds `first` back until advance_founding() knows its versions. So the log has
-/// them before any command, and a successor with an empty log decides anew (docs/decisions/0022).
+/// them before any command, and a successor with an empty log decides anew.
 void begin_founding(Context& context, Configuration first);
-/// Appends the first entry when all members have answered, or when a quorum has and the wait for the others is over.
+/// Appends the first entry when no further answer could raise its versions, or when the wait for answers is over.
 void advance_founding(Context& context);
 
-/// On a leader: returns the versions for its next configuration, if that adds no member. They are higher than those
-/// in force only if every member, learners included, supports and allows them.
+/// On a leader: returns the versions for its next configuration, if that adds no member. They reach the floor, whatever
+/// the members say. They rise beyond it only if every member, learners included, supports and allows them.
 [[nodiscard]] Versions agreed_versions(Context& context);
 
 /// Returns true if the follower has said that it cannot read the log. It gets only heartbeats, whose replies show when

@@ -3,6 +3,7 @@
 #include "base/assert.hpp"
 #include "core/announcement.hpp"
 #include "core/attributes.hpp"
+#include "core/cluster_version.hpp"
 
 #include <libraft/codec.hpp>
 
@@ -51,17 +52,10 @@ void append_entries(Context& context, Entries entries) {
 void append_configuration(Context& context, Configuration configuration) {
   State& state = context.state;
   if (configuration.versions != state.configuration().versions) context.mark(Mark::versions_raised);
-  if (configuration.versions.cluster > kBaseClusterVersion) {
-    AddressHistory addresses = state.configurations.addresses();
-    note_successor(addresses, state.configuration(), configuration);
-    configuration.addresses = std::move(addresses);
-  }
-  const auto can_have_attributes = [](const Configuration& of) {
-    return of.versions.cluster >= kAttributesClusterVersion;
-  };
-  if (can_have_attributes(configuration) && !can_have_attributes(state.configuration())) {
-    configuration.attributes = state.first_attributes;
-  }
+  AddressHistory addresses = state.configurations.addresses();
+  note_successor(addresses, state.configuration(), configuration);
+  configuration.addresses = std::move(addresses);
+  if (precedes_attributes(state.configuration())) configuration.attributes = state.first_attributes;
   normalize_attributes(configuration);
   std::string data;
   encode(configuration, data);

@@ -311,13 +311,12 @@ void notify(Core& core, TimePoint now, Notice notice) {
 
 namespace core {
 
-State::State(const CoreOptions& core_options, const CoreStart& start)
-    : options(core_options),
+State::State(const base::CoreSettings& settings, const CoreStart& start)
+    : options(settings),
       self(start.recovered.identity.node),
       incarnation(start.recovered.identity.incarnation),
       versions(start.versions),
-      founding_version_max(std::min(start.founding_version_max, start.versions.newest.cluster)),
-      presumed_version(start.presumed_version),
+      known_versions{std::max(start.known_cluster_version, kOldestClusterVersion), start.state_machine_floor},
       first_attributes(start.first_attributes),
       configurations(start.recovered.configurations),
       founder(start.founder),
@@ -336,9 +335,11 @@ State::State(const CoreOptions& core_options, const CoreStart& start)
   timers.leader_lost = start.now - options.election_timeout;
 }
 
-Core make_core(const CoreOptions& options, const CoreStart& start, const Policy& policy, const Tombstone& tombstone) {
-  Core core(options, start);
+Core make_core(const base::CoreSettings& settings, const CoreStart& start, const Policy& policy,
+               const Tombstone& tombstone) {
+  Core core(settings, start);
   State& state = writable_state(core);
+  state.options = settings;
   state.policy = policy;
   state.tombstone = tombstone;
   if (policy.reports_readiness) state.applying.round.last = state.log.last().index;
@@ -359,6 +360,7 @@ Output step(Core& core, TimePoint now, const Input& input, Effects& effects) {
 
 Core::Core(const CoreOptions& options, const CoreStart& start) : state_(std::make_unique<State>(options, start)) {
   RAFT_ASSERT(state_->self != NodeId{}, "a node has an id");
+  RAFT_ASSERT(start.versions.supports(state_->known_versions), "a node supports the versions that it may begin with");
   Effects effects;
   Output output;
   Context context = begin_step(*state_, start.now, effects, output);
@@ -430,6 +432,7 @@ CoreStatus Core::status() const {
                  [&](const Leader& role) {
                    status.role = Role::leader;
                    status.lacks_space = lacks_space(state, role);
+                   status.awaits_floor = role.founding || !reaches_floor(state, state.configuration());
                    status.leader = state.self;
                  },
              },

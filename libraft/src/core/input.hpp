@@ -1,6 +1,7 @@
-// The interface between a node and its core. Unlike the public Event and Effects, these types may grow.
+// The interface between a node and its core, beyond the public Event and Effects.
 #pragma once
 
+#include "base/limits.hpp"
 #include "core/tombstone.hpp"
 
 #include <libraft/core.hpp>
@@ -110,7 +111,7 @@ struct Output {
   enum class Permit { keep, release, request, request_urgently };
 
   Permit permit = Permit::keep;
-  std::vector<NodeId> probes;  ///< send each a PreVote of term zero, which wakes it and which each release answers
+  std::vector<NodeId> probes;  ///< send each a PreVote of term zero, which wakes it
   /// Pass a TransferRequested for this node, which has a higher rank, after the proposals that wait.
   std::optional<NodeId> handover;
   bool is_by_priority = false;  ///< otherwise, that node is the preferred leader
@@ -119,8 +120,8 @@ struct Output {
 };
 
 /// If `tombstone` binds the node, `start` has at least its term.
-[[nodiscard]] LIBRAFT_EXPORT Core make_core(const CoreOptions& options, const CoreStart& start, const Policy& policy,
-                                            const Tombstone& tombstone = {});
+[[nodiscard]] LIBRAFT_EXPORT Core make_core(const base::CoreSettings& settings, const CoreStart& start,
+                                            const Policy& policy, const Tombstone& tombstone = {});
 
 /// Handles one input. An event replaces the contents of `effects`, and a notice leaves them as they are. `now` and
 /// Core::next_deadline() are on the clock of the driver, also across quiescence.

@@ -115,9 +115,7 @@ std::optional<Configuration> begin_update(Context& context, const ChangeRequeste
   Configuration next = now.value;
   update_attributes(next, *request.update);
   std::error_code error;
-  if (now.value.versions.cluster < kAttributesClusterVersion) {
-    error = errc::cluster_too_old;
-  } else if (request.only_after.value_or(now.at) != now.at) {
+  if (request.only_after.value_or(now.at) != now.at) {
     error = errc::membership_changed;
   } else if (!is_member(next, request.update->id) || !is_storable(next)) {
     error = errc::invalid_argument;
@@ -273,8 +271,13 @@ Configuration leave_joint_consensus(Configuration configuration) {
 }
 
 std::optional<Configuration> next_configuration(Context& context) {
-  if (auto changed = begin_change(context)) return changed;
   const Configuration& now = context.state.configuration();
+  if (!reaches_floor(context.state, now)) {
+    Configuration risen = now;
+    risen.versions = agreed_versions(context);
+    return risen;
+  }
+  if (auto changed = begin_change(context)) return changed;
   if (!now.outgoing_voters.empty()) return leave_joint_consensus(now);
   std::optional<Configuration> next = take_disks(context);
   if (const Versions versions = agreed_versions(context); versions != now.versions) {
@@ -288,7 +291,7 @@ std::optional<Configuration> next_configuration(Context& context) {
 /// Returns the learners of `next` that the change in progress has added.
 std::vector<NodeId> joiners_in(const Configuration& next, const Configuration& now) {
   std::vector<NodeId> joiners;
-  if (!next.goal || next.versions.cluster < kJoinersClusterVersion) return joiners;
+  if (!next.goal) return joiners;
   for (const Peer& learner : next.learners) {
     const bool is_new = find(now.voters, learner.id) == nullptr && find(now.learners, learner.id) == nullptr;
     if (is_new || is_joiner(now, learner.id)) joiners.push_back(learner.id);

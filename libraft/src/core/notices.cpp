@@ -64,7 +64,7 @@ void shorten_waits(Context& context, Duration timeout_before) {
 /// Safety never depends on these options (§3.9), so they apply at once.
 void on_options_changed(Context& context, const LiveOptions& change) {
   State& state = context.state;
-  const CoreOptions before = state.options;
+  const base::CoreSettings before = state.options;
   base::each_core_option(change, state.options, base::kAssignIfSet);
   if (state.options == before) return;
   wake_for_notice(context);

@@ -11,8 +11,8 @@
 namespace libraft::core {
 namespace {
 
-/// A leader that was asked to take over keeps its role for this many election timeouts. A node of an older release does
-/// not announce that it stops, and is gone by then.
+/// A leader that was asked to take over keeps its role for this many election timeouts. So a transfer by the operator
+/// is not undone at once.
 constexpr int kHandoverTimeoutsMin = 3;
 /// The wait doubles with each transfer up to this, because a node that cannot keep leadership costs availability.
 constexpr int kHandoverTimeoutsMax = 192;

@@ -41,7 +41,7 @@ std::uint64_t Progress::position(LogIndex wanted) const {
   return match_.value + (snapshot() != nullptr ? snapshot()->stored : 0);
 }
 
-bool Progress::can_send(const CoreOptions& options) const {
+bool Progress::can_send(const base::CoreSettings& options) const {
   if (is_saturated_) return false;
   if (const auto* replicate = std::get_if<Replicate>(&mode_)) {
     return replicate->window.has_room(options.in_flight_messages_max, options.in_flight_bytes_max);
@@ -120,7 +120,7 @@ void Progress::become_probe() {
   mode_ = Probe{};
 }
 
-void Progress::become_snapshot(const SnapshotMeta& meta, const CoreOptions& options, TimePoint now) {
+void Progress::become_snapshot(const SnapshotMeta& meta, const base::CoreSettings& options, TimePoint now) {
   mode_ = SendingSnapshot{meta, SnapshotWindow(options), 0, 0, true, 0, false, now, 0, now};
 }
 
@@ -133,7 +133,7 @@ std::uint64_t end_of(const SendingSnapshot& sending) {
 
 constexpr unsigned kDoublingsMax = 6;
 
-Duration patience(const SendingSnapshot& sending, const CoreOptions& options) {
+Duration patience(const SendingSnapshot& sending, const base::CoreSettings& options) {
   return (options.election_timeout / 2) * (1 << sending.doublings);
 }
 
@@ -147,7 +147,7 @@ Duration time_for(std::uint64_t bytes, std::uint64_t bytes_per_second) {
 
 }  // namespace
 
-TimePoint Progress::next_part_at(const CoreOptions& options) const {
+TimePoint Progress::next_part_at(const base::CoreSettings& options) const {
   const auto* sending = std::get_if<SendingSnapshot>(&mode_);
   if (sending == nullptr || sending->sent == end_of(*sending)) return kNever;
   const bool has_room =
@@ -155,7 +155,7 @@ TimePoint Progress::next_part_at(const CoreOptions& options) const {
   return has_room ? sending->next_part_at : kNever;
 }
 
-void Progress::part_sent(const CoreOptions& options, TimePoint now) {
+void Progress::part_sent(const base::CoreSettings& options, TimePoint now) {
   auto& sending = std::get<SendingSnapshot>(mode_);
   if (sending.sent == sending.stored) sending.advanced_at = now;
   const std::uint64_t bytes =
@@ -171,7 +171,7 @@ void Progress::end_throttling(TimePoint now) {
     sending->next_part_at = std::min(sending->next_part_at, now);
 }
 
-bool Progress::is_part_late(const CoreOptions& options, TimePoint now) const {
+bool Progress::is_part_late(const base::CoreSettings& options, TimePoint now) const {
   const auto* sending = std::get_if<SendingSnapshot>(&mode_);
   return sending != nullptr && sending->sent != sending->stored &&
          now - sending->advanced_at >= patience(*sending, options);
@@ -182,7 +182,7 @@ void Progress::wait_longer() {
   sending.doublings = std::min(sending.doublings + 1, kDoublingsMax);
 }
 
-void Progress::snapshot_stored(std::uint64_t offset, const CoreOptions& options, TimePoint now) {
+void Progress::snapshot_stored(std::uint64_t offset, const base::CoreSettings& options, TimePoint now) {
   auto& sending = std::get<SendingSnapshot>(mode_);
   const bool is_early = now - sending.advanced_at < patience(sending, options) / 4;
   if (is_early && sending.doublings > 0) --sending.doublings;
@@ -200,7 +200,7 @@ bool Progress::part_answered() {
   return sending.unanswered == 0 && sending.can_overtake && !sending.is_probing && sending.sent > sending.stored;
 }
 
-void Progress::repeat_parts(const CoreOptions& options, TimePoint now) {
+void Progress::repeat_parts(const base::CoreSettings& options, TimePoint now) {
   auto& sending = std::get<SendingSnapshot>(mode_);
   if (!sending.is_probing) sending.window.lost(options);
   sending.unanswered = 0;

@@ -116,7 +116,7 @@ class Progress {
   }
   [[nodiscard]] RequestId log_read() const { return log_read_; }
   /// Returns true if an append with entries can be sent now.
-  [[nodiscard]] bool can_send(const CoreOptions& options) const;
+  [[nodiscard]] bool can_send(const base::CoreSettings& options) const;
   /// Zero if no entry is in flight.
   [[nodiscard]] LogIndex last_in_flight() const;
   /// Entries are in flight, and none was acknowledged since the last heartbeat.
@@ -180,24 +180,24 @@ class Progress {
   void loss_reported();
   /// Starts over behind `match`.
   void become_probe();
-  void become_snapshot(const SnapshotMeta& meta, const CoreOptions& options, TimePoint now);
+  void become_snapshot(const SnapshotMeta& meta, const base::CoreSettings& options, TimePoint now);
   /// Returns when the next part of the snapshot can be sent. kNever: not before a reply.
-  [[nodiscard]] TimePoint next_part_at(const CoreOptions& options) const;
+  [[nodiscard]] TimePoint next_part_at(const base::CoreSettings& options) const;
   /// The part at `snapshot()->sent` was sent.
-  void part_sent(const CoreOptions& options, TimePoint now);
+  void part_sent(const base::CoreSettings& options, TimePoint now);
   /// The limit on the speed has changed, so the next part need not wait for the old one.
   void end_throttling(TimePoint now);
   /// A reply to a part has arrived. Returns true if all parts are answered, and some of them were refused, because they
   /// arrived in the wrong order.
   bool part_answered();
   /// The follower has stored the snapshot up to `offset`.
-  void snapshot_stored(std::uint64_t offset, const CoreOptions& options, TimePoint now);
+  void snapshot_stored(std::uint64_t offset, const base::CoreSettings& options, TimePoint now);
   /// Returns true if the follower should have stored a part by now.
-  [[nodiscard]] bool is_part_late(const CoreOptions& options, TimePoint now) const;
+  [[nodiscard]] bool is_part_late(const base::CoreSettings& options, TimePoint now) const;
   /// Waits longer for the next parts. They may only be late, and copies of them would slow down a slow link even more.
   void wait_longer();
   /// Parts may be lost, so the transfer continues after what the follower has stored.
-  void repeat_parts(const CoreOptions& options, TimePoint now);
+  void repeat_parts(const base::CoreSettings& options, TimePoint now);
   /// A part could not be read. The next attempt waits, as if the part was lost.
   void part_failed(TimePoint now);
   /// Read `id` loads entries for this follower from storage. Zero: no read is in flight.

@@ -2,6 +2,7 @@
 
 #include "base/to_size.hpp"
 #include "core/availability.hpp"
+#include "core/cluster_version.hpp"
 #include "core/impairments.hpp"
 #include "core/quiescence.hpp"
 #include "platform/compiler.hpp"
@@ -28,6 +29,11 @@ bool is_settled_leader(const Core& core) {
   const State& state = state_of(core);
   const auto* const leader = std::get_if<Leader>(&state.role);
   return leader != nullptr && state.applying.applied >= leader->term_start;
+}
+
+bool is_at_floor(const Core& core) {
+  const ConfigurationAt& committed = core.committed_configuration();
+  return committed.at != LogId{} && reaches_floor(state_of(core), committed.value);
 }
 
 NodeId relay_of(const Core& core, NodeId peer) {

@@ -20,6 +20,8 @@ namespace libraft::core {
 [[nodiscard]] LIBRAFT_EXPORT bool is_in_gated_campaign(const Core& core);
 /// Returns true if the node leads and has applied all entries of earlier terms.
 [[nodiscard]] LIBRAFT_EXPORT bool is_settled_leader(const Core& core);
+/// Returns true if the committed configuration has reached the floor. Each later leader then takes all commands.
+[[nodiscard]] LIBRAFT_EXPORT bool is_at_floor(const Core& core);
 
 /// Returns the founder that a message names, or zero.
 [[nodiscard]] LIBRAFT_EXPORT Incarnation founder_in(const Message& message);

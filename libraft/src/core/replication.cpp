@@ -33,7 +33,7 @@ std::error_code refusal(const Context& context, const Propose& request, std::siz
   for (const Bytes& command : request.commands) {
     if (command.size() > state.options.command_bytes_max) return errc::command_too_large;
   }
-  if (leader->founding) return errc::overloaded;
+  if (leader->founding || !reaches_floor(state, state.configuration())) return errc::overloaded;
   if (!admits(state, *leader, bytes)) {
     context.mark(Mark::proposal_overloaded);
     return errc::overloaded;

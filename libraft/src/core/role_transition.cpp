@@ -125,7 +125,7 @@ void become_leader(Context& context) {
   recorded.versions = agreed_versions(context);  // a leader without followers need not wait for anybody
   // A configuration follows only a committed one.
   const bool is_settled = state.configurations.newest().at.index <= state.applying.commit;
-  if (state.log.last() == LogId{} && state.founding_version_max > kBaseClusterVersion) {
+  if (state.log.last() == LogId{} && !reaches_floor(state, state.configuration())) {
     begin_founding(context, std::move(recorded));
   } else if (is_settled && recorded != state.configuration()) {
     append_configuration(context, std::move(recorded));

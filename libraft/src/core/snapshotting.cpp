@@ -36,7 +36,7 @@ std::uint64_t stagger_bytes(const State& state, std::uint64_t last_size) {
 }
 
 bool is_due(const State& state) {
-  const CoreOptions& options = state.options;
+  const base::CoreSettings& options = state.options;
   const Snapshots& snapshots = state.snapshots;
   const std::uint64_t entries = state.applying.handed_out.value - newest_index(snapshots).value;
   if (entries == 0) return false;
@@ -86,7 +86,7 @@ void trim_log(Context& context) {
 /// Returns up to which entry the log can be compacted once `snapshot` is published. Entries that followers still
 /// need stay, within bounds.
 LogIndex compaction_point(Context& context, const SnapshotMeta& snapshot) {
-  const CoreOptions& options = context.state.options;
+  const base::CoreSettings& options = context.state.options;
   const LogIndex covered = snapshot.last.index;
   const auto behind = [&](std::uint64_t entries) {
     return LogIndex{covered.value > entries ? covered.value - entries : 0};
@@ -266,7 +266,7 @@ void begin_snapshot_transfer(Context& context, Progress& progress) {
 }
 
 void send_snapshot_chunks(Context& context, NodeId to, Progress& progress) {
-  const CoreOptions& options = context.state.options;
+  const base::CoreSettings& options = context.state.options;
   while (progress.next_part_at(options) <= context.now) {
     const SendingSnapshot& sending = *progress.snapshot();
     context.effects.snapshot_sends.push_back({to, context.state.term, sending.meta, sending.sent,

@@ -1,6 +1,7 @@
 // The whole state of a Core: plain data, grouped by owner. Role, term and vote change in role_transition.cpp only.
 #pragma once
 
+#include "base/limits.hpp"
 #include "base/memory/boxed.hpp"
 #include "base/memory/queue.hpp"
 #include "core/configuration_history.hpp"
@@ -138,8 +139,8 @@ struct Admission {
 
 /// The leader of a new cluster asks the members for their versions, which its first entry needs.
 struct Founding {
-  Configuration first;                  ///< that entry, without the versions
-  std::optional<TimePoint> wait_until;  ///< for all members; nullopt: a quorum is enough by now
+  Configuration first;   ///< that entry, without the versions
+  TimePoint wait_until;  ///< for silent members
   friend bool operator==(const Founding&, const Founding&) = default;
 };
 
@@ -331,16 +332,15 @@ struct Preference {
 };
 
 struct State {
-  State(const CoreOptions& core_options, const CoreStart& start);
+  State(const base::CoreSettings& settings, const CoreStart& start);
 
-  CoreOptions options;
+  base::CoreSettings options;
   Policy policy;
   NodeId self;
   Incarnation incarnation;
   MemberVersions versions;                         ///< of this node
-  std::uint32_t founding_version_max;              ///< see CoreStart
-  std::uint32_t presumed_version;                  ///< see CoreStart
-  std::vector<MemberAttributes> first_attributes;  ///< likewise
+  Versions known_versions;                         ///< CoreStart::known_cluster_version and state_machine_floor
+  std::vector<MemberAttributes> first_attributes;  ///< see CoreStart
   ConfigurationHistory configurations;
   bool is_removed = false;         ///< another node said that the cluster has removed this one
   bool has_reported_loss = false;  ///< of entries that this node had acknowledged

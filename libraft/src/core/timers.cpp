@@ -160,7 +160,7 @@ TimePoint next_deadline(const State& state) {
   const auto* leader = std::get_if<Leader>(&state.role);
   if (leader == nullptr) return deadline;
   if (leader->transfer) deadline = std::min(deadline, leader->transfer->deadline);
-  if (leader->founding) deadline = std::min(deadline, leader->founding->wait_until.value_or(kNever));
+  if (leader->founding) deadline = std::min(deadline, leader->founding->wait_until);
   const bool waits_for_round =
       !leader->reads.empty() && leader->reads.front().sequence != 0 && leader->reads.back().sequence == 0;
   if (waits_for_round) deadline = std::min(deadline, leader->next_round_at);

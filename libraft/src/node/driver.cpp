@@ -30,11 +30,11 @@ Driver::Driver(const Environment& environment, Host& host, const CoreStart& star
                CoreListener* listener)
     : host_(host),
       listener_(listener),
-      protocol_(
-          environment.options, start,
-          {std::move(metadata), environment.origin, environment.transport.limits().message_bytes_max,
-           environment.budget != nullptr, environment.judging, environment.budget != nullptr, environment.tombstone,
-           environment.name, environment.allowed_history, environment.budget != nullptr, environment.replace_after}),
+      protocol_(environment.options, start,
+                {std::move(metadata), environment.origin, environment.transport.limits().message_bytes_max,
+                 environment.budget != nullptr, environment.judging, environment.budget != nullptr,
+                 environment.tombstone, environment.name, environment.allowed_history, environment.budget != nullptr,
+                 environment.replace_after, environment.options}),
       sender_(environment.transport, protocol_.self(), environment.reporter.metrics(),
               [this, is_quarantined = environment.is_quarantined](std::vector<Message>& messages) {
                 if (is_quarantined != nullptr && *is_quarantined) messages.clear();
@@ -45,7 +45,8 @@ Driver::Driver(const Environment& environment, Host& host, const CoreStart& star
   is_gathering_ = true;  // what the subsystems queue here waits for the first round
   subsystems_.each([](auto& subsystem) { subsystem.begin(); });
   is_gathering_ = false;
-  if (listener_ != nullptr) listener_->on_core_started(environment.options.core, start, status());
+  if (listener_ != nullptr)
+    listener_->on_core_started({environment.options.core, environment.options}, start, status());
 }
 
 // Inputs.

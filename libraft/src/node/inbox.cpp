@@ -1,6 +1,5 @@
 #include "node/inbox.hpp"
 
-#include "base/memory/retry.hpp"
 #include "base/printable.hpp"
 
 #include <libraft/entry.hpp>
@@ -47,7 +46,7 @@ void Inbox::receive(std::span<Message> messages) {
   for (Message& message : messages) {
     const std::size_t bytes = charged_bytes(message);
     Delivery delivery(std::move(message));
-    if (!add(delivery, bytes)) dropped_.fetch_add(1, std::memory_order_relaxed);
+    if (!deliveries_.put(delivery, bytes)) dropped_.fetch_add(1, std::memory_order_relaxed);
   }
   wake();
 }
@@ -55,39 +54,25 @@ void Inbox::receive(std::span<Message> messages) {
 void Inbox::peer_changed(NodeId peer, PeerEvent event) {
   Delivery delivery(PeerNotice{peer, event});
   // These are hints: losing one costs only time.
-  if (add(delivery, sizeof(PeerNotice))) wake();
-}
-
-bool Inbox::add(Delivery& delivery, std::size_t bytes) try {
-  return deliveries_.put(delivery, bytes);
-} catch (const std::bad_alloc&) {
-  return false;
+  if (deliveries_.put(delivery, sizeof(PeerNotice))) wake();
 }
 
 void Inbox::log(LogLevel level, std::string_view line) {
-  if (logger_ && logger_->is_enabled(level)) base::with_retries([&] { logger_->log(level, base::printable(line)); });
+  if (logger_ && logger_->is_enabled(level)) logger_->log(level, base::printable(line));
 }
 
 void Inbox::put(Request&& request, Source source) {
   const std::size_t bytes = charged_bytes(request);
   IncomingRequest incoming{std::move(request), {}, source};
-  try {
-    add(incoming, bytes);
-  } catch (const std::bad_alloc&) {
-    return end_with(incoming.request, errc::overloaded);  // RaftNode passes its handlers through the protocol lane
-  }
-  wake();
-}
-
-void Inbox::add(IncomingRequest& incoming, std::size_t bytes) {
   if (must_not_be_refused(incoming.request)) {
-    base::with_retries([&] { requests_.put_always(std::move(incoming)); });
+    requests_.put_always(std::move(incoming));
   } else if ((share_ != nullptr && !share_->charge(incoming.request)) || !requests_.put(incoming, bytes)) {
     // Its completion must not run inside this call, so the protocol lane ends it.
     incoming.refused = errc::overloaded;
     drop_payload(incoming.request);
     requests_.put_always(std::move(incoming));
   }
+  wake();
 }
 
 void Inbox::wake() {

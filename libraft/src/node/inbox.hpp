@@ -82,10 +82,6 @@ class Inbox final : public MessageSink {
   [[nodiscard]] std::uint64_t dropped() const { return dropped_.load(std::memory_order_relaxed); }
 
  private:
-  /// Returns false if there is no room or no memory.
-  [[nodiscard]] bool add(Delivery& delivery, std::size_t bytes);
-  void add(IncomingRequest& incoming, std::size_t bytes);
-
   base::Mailbox<Delivery> deliveries_;
   base::Mailbox<IncomingRequest> requests_;
   Runtime& runtime_;

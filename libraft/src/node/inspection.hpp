@@ -4,6 +4,8 @@
 #include "core/tombstone.hpp"
 #include "protocol/marks.hpp"
 
+#include "base/limits.hpp"
+
 #include <libraft/core.hpp>
 #include <libraft/options.hpp>
 
@@ -68,7 +70,7 @@ struct CoreStep {
 
 /// Observes each step of a core, on the protocol lane. Must not throw.
 struct CoreListener {
-  virtual void on_core_started(const CoreOptions& options, const CoreStart& start, const CoreStatus& status) = 0;
+  virtual void on_core_started(const base::CoreSettings& options, const CoreStart& start, const CoreStatus& status) = 0;
   /// Called before the effects are carried out. Not called for a step that violated an invariant.
   virtual void on_core_step(const CoreStep& step) = 0;
   /// The node gives up its core and opens its storage again. Its state machine stays, and another core may follow.

@@ -1,5 +1,4 @@
 // How a node starts, fails and stops.
-#include "base/memory/retry.hpp"
 #include "node/node.hpp"
 
 #include "base/exception_text.hpp"
@@ -41,11 +40,11 @@ void Node::on_start(StartRequest request) {
   }
   started_ = std::move(request.done);
   enter(NodeState::starting);
-  recover();
+  versions_.refusal ? on_not_recovered(*versions_.refusal) : recover();
 }
 
 void Node::recover() {
-  recovery_ = base::with_retries([this] { return make_recovery(); });
+  recovery_ = make_recovery();
   is_recovering_ = true;
   recovery_->start();
 }
@@ -117,8 +116,8 @@ void Node::begin_to_run(const Recovered& recovered) {
   start.seed = has_transport_ ? draw() : randomness_.seed;
   start.now = runtime_.now();
   start.versions = versions_.announced;
-  if (options_.founds_with_newest_versions || options_.stamps_commands) start.founding_version_max = versions_.of_parts;
-  if (options_.stamps_commands) start.presumed_version = kCommandTimeClusterVersion;
+  start.known_cluster_version = std::min(provenance_.known_cluster_version, versions_.announced.newest.cluster);
+  start.state_machine_floor = provenance_.state_machine_floor;
   start.cluster_exists = options_.cluster_exists;
   if (options_.bootstrap) start.first_attributes = options_.bootstrap->attributes;
   start.founder = recovered.metadata.founder;
@@ -208,7 +207,7 @@ void Node::on_driver_failed(Failure failure) {
 void Node::fail(Failure failure) {
   if (failure_) return;
   failure_ = std::move(failure);
-  base::with_retries([&] { reporter_.on_failure(*failure_); });
+  reporter_.on_failure(*failure_);
   if (driver_) driver_->close();
   if (repair_) repair_->close();
   announcer_.reset();
@@ -222,7 +221,7 @@ void Node::fail(Failure failure) {
 
 void Node::on_stop(StopRequest request) {
   if (stopping_ == Stopping::closed) return request.done({});
-  base::with_retries([&] { stopped_.push_back(std::move(request.done)); });
+  stopped_.push_back(std::move(request.done));
   const StopOptions& options = request.options;
   TimePoint overdue_at = runtime_.now();
   for (const Duration phase : {options.transfer_timeout, options.drain_timeout, options_.close_timeout}) {

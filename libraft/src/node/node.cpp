@@ -2,7 +2,6 @@
 #include "node/node.hpp"
 
 #include "base/api/live_options.hpp"
-#include "base/memory/retry.hpp"
 #include "core/queries.hpp"
 #include "node/client/sequencer.hpp"
 
@@ -15,15 +14,15 @@ namespace libraft::node {
 namespace {
 
 /// Reduces the options to what the transport can carry.
-CoreOptions within(const TransportLimits& limits, CoreOptions core) {
+void reduce_to(const TransportLimits& limits, base::NodeSettings& options) {
+  CoreOptions& core = options.core;
   core.command_bytes_max = std::min(core.command_bytes_max, limits.message_bytes_max);
   core.append_bytes_max = std::min(core.append_bytes_max, limits.message_bytes_max);
-  core.snapshot_chunk_bytes = std::min(core.snapshot_chunk_bytes, limits.message_bytes_max);
-  core.in_flight_messages_max = std::min(core.in_flight_messages_max, limits.in_flight_max);
+  options.snapshot_chunk_bytes = std::min(options.snapshot_chunk_bytes, limits.message_bytes_max);
+  options.in_flight_messages_max = std::min(options.in_flight_messages_max, limits.in_flight_max);
   // Each transport has room for the first four chunks.
   core.snapshot_chunks_in_flight_max =
       std::min(core.snapshot_chunks_in_flight_max, std::max<std::size_t>(limits.in_flight_max, 4));
-  return core;
 }
 
 /// Nodes that may sleep come in thousands, and share their memory. Any other one keeps it for the next batch.
@@ -34,8 +33,9 @@ void release_batch(const NodeOptions& options, std::vector<Item>& batch) {
 
 }  // namespace
 
-Node::Node(NodeOptions options, Components components, Runtime& runtime, Randomness randomness)
-    : options_(std::move(options)),
+Node::Node(NodeOptions options, Components components, Runtime& runtime, Randomness randomness,
+           const base::Limits& limits)
+    : options_(std::move(options), limits),
       components_(std::move(components)),
       machine_(*components_.state_machine, options_.session_replies_bytes_max,
                options_.on_different_replies != OnDivergence::ignore),
@@ -46,7 +46,7 @@ Node::Node(NodeOptions options, Components components, Runtime& runtime, Randomn
       reporter_(components_.observer, components_.logger),
       parked_(options_.inbox_messages_max),
       inbox_({options_.inbox_messages_max, options_.inbox_bytes_max}, runtime, inbox_job_, components_.logger) {
-  options_.core = within(components_.transport->limits(), options_.core);
+  reduce_to(components_.transport->limits(), options_);
   if (options_.core.held_bytes_max != 0) machine_.store_apply_history();
   machine_.on_silent_callers([this](LogIndex upto) { release_replies(upto); });
   publish_life();
@@ -106,13 +106,11 @@ void Node::submit_call(protocol::Submission call, Duration timeout, Completion<A
   inbox_.put(SubmitRequest{std::move(call), std::move(done), now});
 }
 
-void Node::release_replies(LogIndex upto) try {
+void Node::release_replies(LogIndex upto) {
   if (leader() != options_.id) return;
   const protocol::Release release{{start_, false, options_.id}, {{protocol::kSilentCallers, 0, upto.value}}};
   own_sessions()->target.release(
       bytes_of(release), detail::make_completion<std::error_code, Applied>([](std::error_code, const Applied&) {}));
-} catch (const std::bad_alloc&) {
-  return;  // as after any other failure, the next look finds them again
 }
 
 void Node::forget_expired_clients(Duration timeout, Completion<Applied> done) {
@@ -192,10 +190,8 @@ void Node::update_member(MemberUpdate update, Duration timeout, Completion<> don
   inbox_.put(UpdateRequest{std::move(update), deadline_after(runtime_.now(), timeout), std::move(done)});
 }
 
-void Node::set_options(const LiveOptions& change, std::string* reason, Completion<> done) try {
+void Node::set_options(const LiveOptions& change, std::string* reason, Completion<> done) {
   inbox_.put(OptionsRequest{std::make_unique<LiveOptions>(change), reason, std::move(done)});
-} catch (const std::bad_alloc&) {
-  end_with(done, errc::overloaded);
 }
 
 std::string Node::objection_to(const LiveOptions& change) const {
@@ -209,7 +205,7 @@ void Node::snapshot(Duration timeout, Completion<LogId> done) {
   inbox_.put(SnapshotRequest{deadline_after(runtime_.now(), timeout), std::move(done)});
 }
 
-void Node::backup(BackupOptions options, Completion<Backup> done) try {
+void Node::backup(BackupOptions options, Completion<Backup> done) {
   const TimePoint deadline = deadline_after(runtime_.now(), options.timeout);
   auto on_saved = [this, deadline](Completion<Backup> last) {
     return detail::make_completion<std::error_code, LogId>(
@@ -222,8 +218,6 @@ void Node::backup(BackupOptions options, Completion<Backup> done) try {
   };
   inbox_.put(ReadIndexRequest{options.consistency, deadline,
                               detail::make_completion<std::error_code, LogIndex>(std::move(on_caught_up))});
-} catch (const std::bad_alloc&) {
-  return;  // the exception has destroyed `done`, and so ended the request
 }
 
 void Node::verify(Duration timeout, Completion<Verification> done) {
@@ -453,9 +447,7 @@ void Node::arm() {
 }
 
 void Node::publish_life() {
-  base::with_retries([this] {
-    board_.note_life({identity_, state_, failure_, versions_}, driver_.get(), reporter_.metrics());
-  });
+  board_.note_life({identity_, state_, failure_, versions_}, driver_.get(), reporter_.metrics());
   publish_leadership();
 }
 

@@ -70,20 +70,22 @@ struct Provenance {
   protocol::AllowedHistory allowed_history = {};
   core::Tombstone tombstone = {};              ///< of the replica that the host had before
   std::optional<Duration> replace_after = {};  ///< of the host, which the placement group compares with the others
+  std::uint32_t known_cluster_version = kOldestClusterVersion;  ///< see CoreStart
+  std::uint32_t state_machine_floor = 0;                        ///< see CoreStart
 };
 
 // Exported for the testkit, which runs nodes in virtual time.
 class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener, public RepairDriver::Host {
  public:
   /// `options` are valid, and `runtime` outlives the node.
-  Node(NodeOptions options, Components components, Runtime& runtime, Randomness randomness);
+  Node(NodeOptions options, Components components, Runtime& runtime, Randomness randomness,
+       const base::Limits& limits = {});
   /// The node must never have been started, or be stopped.
   ~Node();
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
 
-  // Any thread. Each completion runs exactly once, on the protocol lane. But if memory runs out, a request other than a
-  // start or a stop can end inside the call: its completion gets errc::overloaded, or is destroyed.
+  // Any thread. Each completion runs exactly once, on the protocol lane.
 
   /// Recovers from the storage (and formats an empty one), then takes part in the cluster. After an error the node is
   /// in state `failed`. If the disk is full, it waits for space.
@@ -181,9 +183,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
 
   /// Call it before start(). `listener` outlives the node.
   void listen(CoreListener& listener) { core_listener_ = &listener; }
-  /// Call it before start(). The node then announces nothing and refuses newer data, as release 0.1.0 does.
-  void act_as_first_release() { versions_ = {}; }
-  /// Does the same for a later release, whose newest cluster version is `version`.
+  /// Call it before start(). The node then announces `version` as its newest one, and refuses newer data.
   void act_as_release(std::uint32_t version) {
     versions_.announced.newest.cluster = version;
     if (versions_.announced.allowed > version) versions_.announced.allowed = version;
@@ -193,7 +193,8 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   [[nodiscard]] Gauges gauges() const;
   [[nodiscard]] PermitsHeld permits_held() const;
   /// The options, reduced to the limits of the transport.
-  [[nodiscard]] const NodeOptions& options() const { return options_; }
+  [[nodiscard]] const base::NodeSettings& options() const { return options_; }
+  [[nodiscard]] const base::Limits& limits() const { return options_; }
 
  private:
   enum class Stopping { no, handing_over, draining, closing, closed };
@@ -294,7 +295,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   [[nodiscard]] std::uint64_t draw();
 
   mutable std::mutex options_mutex_;  // for changes of options_, and for other threads that read them
-  NodeOptions options_;
+  base::NodeSettings options_;
   std::shared_ptr<SharedBudget> budget_;       // null outside a host
   std::shared_ptr<SharedSpace> space_;         // likewise
   std::optional<RequestShare> request_share_;  // outlives all requests

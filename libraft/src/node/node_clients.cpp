@@ -1,5 +1,4 @@
 // How a node serves its ordered clients.
-#include "base/memory/retry.hpp"
 #include "node/client/sequencer.hpp"
 #include "node/node.hpp"
 
@@ -70,8 +69,7 @@ bool Node::admits(Source source) const {
 
 void Node::on_pause(PauseRequest request) {
   if (!admits(Source::ordered_client)) return end_with(request.done, refusal());
-  base::with_retries([&] { return pauses_.emplace(request.deadline, Completion<Applied>()); })->second =
-      std::move(request.done);
+  pauses_.emplace(request.deadline, std::move(request.done));
   arm();
 }
 

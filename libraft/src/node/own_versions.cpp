@@ -19,11 +19,8 @@ OwnVersions own_versions(const NodeOptions& options, const Components& component
   const std::uint32_t storage = components.storage->newest_cluster_version();
   const std::uint32_t transport = components.transport->newest_cluster_version();
   OwnVersions own;
-  own.announced.newest.cluster = kNewestClusterVersion;
-  own.of_parts = std::clamp(std::min(storage, transport), kBaseClusterVersion, kNewestClusterVersion);
-  own.announced.allowed = own.of_parts;
-  // Parts of the base version may lose the version of the state machine, and the replicas would then diverge.
-  if (own.announced.allowed > kBaseClusterVersion) own.announced.newest.state_machine = options.state_machine_version;
+  own.announced.newest = {kNewestClusterVersion, options.state_machine_version};
+  own.announced.allowed = std::min({storage, transport, kNewestClusterVersion});
   if (own.announced.allowed < kNewestClusterVersion) {
     const bool is_transport = transport <= storage;
     own.hold = fmt::format("its {} declares only version {} in {}::newest_cluster_version()",
@@ -32,7 +29,13 @@ OwnVersions own_versions(const NodeOptions& options, const Components& component
   } else if (options.hold_versions) {
     own.hold = "its settings say so";
   }
-  if (options.hold_versions) own.announced.allowed = kBaseClusterVersion;
+  if (own.announced.allowed < kOldestClusterVersion) {
+    own.refusal = {
+        errc::unsupported_version,
+        fmt::format("this node cannot start, because {}. Let it keep all fields of version {}, and declare that",
+                    own.hold, kOldestClusterVersion)};
+  }
+  if (options.hold_versions) own.announced.allowed = kUnsetClusterVersion;
   return own;
 }
 

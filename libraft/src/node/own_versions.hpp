@@ -15,15 +15,15 @@ namespace libraft::node {
 struct OwnVersions {
   MemberVersions announced;
   std::string hold;  ///< why it allows less than it supports; empty if it does not
-  /// The newest cluster version that its storage and its transport declare.
-  std::uint32_t of_parts = kBaseClusterVersion;
+  /// Set if its storage or its transport would lose parts of each cluster version that this release runs.
+  std::optional<Failure> refusal = {};
 
   /// Returns the failure of this node in a cluster with `versions`, or nullopt if the node supports them.
   [[nodiscard]] std::optional<Failure> failure_in(const Versions& versions) const;
 };
 
-/// A storage or transport that declares an old version holds the cluster back. It does not make the node too old for a
-/// cluster version, because such a part is often a wrapper around one that can do more.
+/// A storage or transport that declares the previous version holds the cluster back. It does not make the node too old
+/// for a cluster version, because such a part is often a wrapper around one that can do more.
 [[nodiscard]] OwnVersions own_versions(const NodeOptions& options, const Components& components);
 
 }  // namespace libraft::node

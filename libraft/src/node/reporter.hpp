@@ -1,7 +1,6 @@
 // Reporter: tells the observer, the logger and the counters what happens in the node.
 #pragma once
 
-#include "base/memory/retry.hpp"
 #include "node/inspection.hpp"
 
 #include <libraft/core.hpp>
@@ -51,7 +50,7 @@ class Reporter {
   template <class... Args>
   void log(LogLevel level, fmt::format_string<Args...> text, Args&&... args) {
     if (!logger_ || !logger_->is_enabled(level)) return;
-    base::with_retries([&] { write(level, fmt::vformat(text, fmt::make_format_args(args...))); });
+    write(level, fmt::format(text, std::forward<Args>(args)...));
   }
 
   /// The hosts create and remove the replicas of this group themselves, so the operator needs no advice about that.

@@ -1,5 +1,4 @@
 // How a running node gets from one core to the next: after damage, or after what a peer has revealed.
-#include "base/memory/retry.hpp"
 #include "node/node.hpp"
 
 #include "base/digest.hpp"
@@ -32,8 +31,7 @@ void Node::on_damage(const Failure& damage) {
   reporter_.log(LogLevel::warning, "{}", damage.reason);
   damage_ = damage;
   const Configuration& members = driver_->core().configuration().value;
-  if (members.versions.cluster >= kNotesClusterVersion)
-    announce({identity_.node, driver_->status().founder, driver_->status().log_last, core::members(members)});
+  announce({identity_.node, driver_->status().founder, driver_->status().log_last, core::members(members)});
   restart(damage.reason);
 }
 
@@ -56,7 +54,7 @@ void Node::restart(const std::string& why) {
   retired_ = std::move(driver_);
   publish_leadership();
   if (core_listener_ != nullptr) core_listener_->on_core_ended();
-  base::with_retries([&] { board_.note_repair(why, nullptr, reporter_.metrics()); });
+  board_.note_repair(why, nullptr, reporter_.metrics());
   reporter_.on_core_ended(retired_->status());
   retired_->end_requests(errc::not_leader);
   retire_job_.start();

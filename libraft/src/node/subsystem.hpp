@@ -24,7 +24,7 @@ namespace libraft::node {
 
 /// What a node gives each of its drivers.
 struct Environment {
-  const NodeOptions& options;  ///< within the limits of the transport
+  const base::NodeSettings& options;  ///< within the limits of the transport
   Storage& storage;
   Transport& transport;
   SessionMachine& machine;

@@ -137,7 +137,7 @@ void Addresses::end_trial(const Context& context) {
 std::vector<Peer> Addresses::candidates(const Context& context) const {
   const bool is_settled = context.core.configuration().at.index <= context.status.commit && !stored_.goal &&
                           stored_.outgoing_voters.empty();
-  if (!context.leads() || !is_settled || stored_.versions.cluster < kNotesClusterVersion) return {};
+  if (!context.leads() || !is_settled || context.status.awaits_floor) return {};
   std::vector<Peer> members = listed();
   std::erase_if(members, [this](const Peer& peer) {
     const Peer* const member = core::find(stored_, peer.id);
@@ -154,8 +154,7 @@ void Addresses::advance_poll(const Context& context) {
       poll_ ? std::min(2 * poll_->pause, kPollPauseTimeoutsMax * options.election_timeout) : options.heartbeat_interval;
   poll_ = Poll{{}, context.now + pause, pause};
   for (const PeerProgress& follower : context.core.progress()) {
-    const bool reads_notes = follower.versions && follower.versions->newest.cluster >= kNotesClusterVersion;
-    if (reads_notes) context.request(follower.id, rpc::AddressesWanted{});
+    if (follower.versions) context.request(follower.id, rpc::AddressesWanted{});
   }
   conclude_poll(context);
 }

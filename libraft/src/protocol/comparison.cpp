@@ -16,7 +16,7 @@ constexpr int kLagTimeoutsMax = 5;
 constexpr int kPausesPerDigest = 100;
 
 bool is_comparable(const PeerProgress& follower) {
-  return follower.is_active && follower.versions && follower.versions->newest.cluster >= kComparisonsClusterVersion;
+  return follower.is_active && follower.versions;
 }
 
 std::vector<NodeId> comparable_followers(const Context& context) {
@@ -53,9 +53,6 @@ void Comparison::on_rpc(const Context& context, const rpc::Rpc& rpc) {
 
 void Comparison::take(const Context& context, const VerifyWanted& request) {
   if (!context.leads()) return refuse(context, request, errc::not_leader);
-  if (context.members().versions.cluster < kComparisonsClusterVersion) {
-    return refuse(context, request, errc::cluster_too_old);
-  }
   if (round_.term != context.status.term) abandon_poll(context);
   waiting_.push_back(request);
   on_time(context);
@@ -66,6 +63,7 @@ void Comparison::on_time(const Context& context) {
   if (poll_ && round_.term != context.status.term) abandon_poll(context);
   refuse(context, waiting_, context.now, errc::timeout);
   if (poll_) refuse(context, poll_->requests, context.now, errc::timeout);
+  if (context.status.awaits_floor) return;
   if (round_.term != context.status.term) compared_at_.clear();
   const bool is_requested = !waiting_.empty() && (!poll_ || poll_->requests.empty());
   if (is_requested || (!poll_ && is_due(context))) {
@@ -90,7 +88,6 @@ TimePoint Comparison::next_deadline() const {
 bool Comparison::is_due(const Context& context) const {
   if (context.now - paused_since_ < std::max(context.options.compare_interval, kPausesPerDigest * digest_time_))
     return false;
-  if (context.members().versions.cluster < kComparisonsClusterVersion) return false;
   const std::vector<NodeId> followers = comparable_followers(context);
   return std::any_of(followers.begin(), followers.end(), [&](NodeId id) {
     const auto compared = compared_at_.find(id);
@@ -101,7 +98,6 @@ bool Comparison::is_due(const Context& context) const {
 bool Comparison::is_due_early(const Context& context) const {
   if (!context.leads() || lacks_digest() || context.options.compare_interval == Duration::max()) return false;
   if (context.now - paused_since_ < kPausesPerDigest * digest_time_) return false;
-  if (context.members().versions.cluster < kComparisonsClusterVersion) return false;
   const std::vector<PeerProgress> followers = context.core.progress();
   return std::any_of(followers.begin(), followers.end(), [this](const PeerProgress& follower) {
     const auto compared = compared_at_.find(follower.id);

@@ -21,6 +21,8 @@ struct Context {
 
   /// The configuration in force.
   [[nodiscard]] const Configuration& members() const { return core.configuration().value; }
+  /// Returns true if a leader has written that configuration, which may not be committed yet.
+  [[nodiscard]] bool is_founded() const { return members().founder != Incarnation{}; }
   [[nodiscard]] bool leads() const { return status.role == Role::leader; }
 
   // These name the founder only if it is committed.

@@ -1,13 +1,12 @@
 // Envelope: the head of a submitted command in the log. docs/internals/formats.md has the grammar.
 //
-// Public kinds of entries cannot grow, so a submitted command is an ordinary command that begins with a magic number.
-// That holds only behind the configuration entry that raises the cluster to kSessionsClusterVersion.
+// A submitted command is an ordinary command that begins with a magic number. node/state/replay_rules.hpp says from
+// which entry on that holds in old data.
 #pragma once
 
 #include "protocol/sessions/owner.hpp"
 
 #include <libraft/bytes.hpp>
-#include <libraft/configuration.hpp>
 #include <libraft/export.hpp>
 #include <libraft/types.hpp>
 
@@ -22,8 +21,6 @@ namespace libraft::protocol {
 
 inline constexpr std::string_view kEnvelopeMagic = "\xffsub";
 inline constexpr std::uint64_t kSessionsMax = 1u << 20;
-/// The cluster version from which on snapshots have the digests of commands, and the filter can be cleared.
-inline constexpr std::uint32_t kSessionMaintenanceClusterVersion = 7;
 /// Precedes the key if the envelope has Stamp::forgets_clients.
 inline constexpr std::string_view kForgetMark = "\1\3";
 /// Precedes the key if the envelope has Stamp::releases_sessions.
@@ -71,10 +68,6 @@ struct Envelope {
   }
 };
 
-/// True if the commands that follow this configuration can have envelopes.
-[[nodiscard]] inline bool allows_envelopes(const ConfigurationAt& members) {
-  return members.at != LogId{} && members.value.versions.cluster >= kSessionsClusterVersion;
-}
 [[nodiscard]] inline bool has_envelope(std::string_view entry) {
   // Unlike starts_with(), this compiles to one comparison. It runs for each entry.
   return entry.size() >= kEnvelopeMagic.size() &&

@@ -22,26 +22,9 @@ constexpr std::size_t kRepliesInAverage = 16;
 /// The replies in flight may take this much even if the node keeps none.
 constexpr std::size_t kRepliesInFlightBytesMin = 64u << 10;
 
-/// Each later leader has a committed rise of the version. An older one would drop the entry, or give it no time.
-bool lacks_version(const Context& context, std::uint32_t version) {
-  return context.core.committed_configuration().value.versions.cluster < version;
-}
-
-bool awaits_version(const Context& context, const Submission& call) {
-  return (call.window != 0 && lacks_version(context, call.is_routed ? kReleaseClusterVersion : kOrderClusterVersion)) ||
-         (context.options.stamps_commands && lacks_version(context, kCommandTimeClusterVersion));
-}
-
-/// Returns the cluster version without which a request for the sessions themselves fails at once, or zero.
-std::uint32_t version_of_upkeep(const Submission& call) {
-  return call.releases_sessions ? kReleaseClusterVersion : call.forgets_clients ? kSessionMaintenanceClusterVersion : 0;
-}
-
 /// Has the commands of another node appended.
 void serve(const Context& context, const Routing& route, const rpc::Forwarded& forwarded) {
-  const ConfigurationAt& members = context.core.configuration();
-  // The sender may know a rise of the version that this leader has overwritten.
-  if (!context.leads() || !allows_envelopes(members) || route.founder != members.value.founder) {
+  if (!context.leads() || route.founder != context.members().founder) {
     return context.reply(route, rpc::ForwardResult{forwarded.batch, false});
   }
   // An entry that the core refuses would hold up the others, and one that no node can apply would fail them all.
@@ -64,11 +47,10 @@ void Forwarding::take(const Context& context, Submitted&& submitted) {
     const bool has_client = !submission.client.empty();
     const std::uint64_t number = has_client ? end_ticket() : first_unnamed_ + unnamed_.size();
     if (!has_client) unnamed_.push_back(end_ticket());
-    const bool is_held = version_of_upkeep(submission) != 0 || (has_client && submission.since > context.status.commit);
-    const bool waits = is_held || awaits_version(context, submission);
-    if (waits) held_.push_back(end_ticket());
+    const bool is_held = has_client && submission.since > context.status.commit;
+    if (is_held) held_.push_back(end_ticket());
     const std::size_t bytes = submission.bytes();
-    calls_.push_back({std::move(submission), bytes, number, waits});
+    calls_.push_back({std::move(submission), bytes, number, is_held});
     ++open_;
   }
   deadlines_.tidy(open_, [this](std::uint64_t ticket, TimePoint) { return find(ticket) != nullptr; });
@@ -87,28 +69,14 @@ bool Forwarding::may_be_appended(std::uint64_t ticket) const {
 // Calls that are held back.
 
 void Forwarding::review_held(const Context& context) {
-  const CoreStatus& status = context.status;
-  const ConfigurationAt& members = context.core.configuration();
-  // A rise of the version counts only when it is committed, because a member of an older release fails on the entry.
-  const bool knows_version = status.leader && members.at != LogId{} && members.at.index <= status.commit;
-  bool needs_read = false;
   for (const std::uint64_t ticket : std::exchange(held_, {})) {
     Call* const call = find(ticket);
     if (call == nullptr) continue;
-    const std::uint32_t version = version_of_upkeep(call->submission);
-    if (version != 0 ? !knows_version : call->submission.since > status.commit) {
-      held_.push_back(ticket);
-      needs_read = needs_read || version == 0;
-    } else if (members.value.versions.cluster < version) {
-      end(context, ticket, errc::cluster_too_old);
-    } else if (awaits_version(context, call->submission)) {
-      held_.push_back(ticket);
-    } else {
-      call->is_held = false;
-      next_ = std::min(next_, ticket);
-    }
+    call->is_held = call->submission.since > context.status.commit;
+    if (call->is_held) held_.push_back(ticket);
+    if (!call->is_held) next_ = std::min(next_, ticket);
   }
-  if (needs_read) read_commit(context);
+  if (!held_.empty()) read_commit(context);
 }
 
 void Forwarding::read_commit(const Context& context) {
@@ -118,7 +86,7 @@ void Forwarding::read_commit(const Context& context) {
 }
 
 bool Forwarding::may_begin_session(const Context& context) {
-  if (id_.empty() || context.core.configuration().value.versions.cluster < kReleaseClusterVersion) return true;
+  if (id_.empty()) return true;
   if (!recent_commit_ && core::is_settled_leader(context.core)) recent_commit_ = context.status.commit;
   if (!recent_commit_) read_commit(context);
   return recent_commit_ && *recent_commit_ <= context.status.commit;
@@ -151,7 +119,7 @@ void Forwarding::flush(const Context& context) {
     start_over();
   }
   if (!held_.empty()) review_held(context);
-  if (next_ >= end_ticket() || paused_until_ || !leader_ || !allows_envelopes(context.core.configuration())) return;
+  if (next_ >= end_ticket() || paused_until_ || !leader_ || !core::is_at_floor(context.core)) return;
   if (!unnamed_.empty() && !may_begin_session(context)) return;
   const bool is_local = *leader_ == context.self.node;
   while (next_ < end_ticket() && (is_local || unanswered_.size() < kForwardedBatchesMax)) {
@@ -201,7 +169,6 @@ std::vector<Bytes> Forwarding::gather(const Context& context, Batch& batch) {
 void Forwarding::wrap(const Context& context, const std::vector<std::uint64_t>& tickets, std::size_t bytes) {
   std::string text;
   std::vector<std::pair<Call*, std::size_t>> ends;
-  const std::string_view id = lacks_version(context, kReleaseClusterVersion) ? std::string_view() : id_;
   for (const std::uint64_t ticket : tickets) {
     Call& call = calls_[base::to_size(ticket - first_)];
     if (std::exchange(call.is_wrapped, true)) continue;
@@ -220,7 +187,7 @@ void Forwarding::wrap(const Context& context, const std::vector<std::uint64_t>& 
                       request.window,
                       request.is_routed,
                       request.releases_sessions};
-    append_envelope(stamp, request.client, request.command.view(), text, id);
+    append_envelope(stamp, request.client, request.command.view(), text, id_);
     ends.emplace_back(&call, text.size());
   }
   const Bytes block(std::move(text));
@@ -350,11 +317,6 @@ void Forwarding::on_time(const Context& context) {
   for (std::uint64_t ticket = 0; deadlines_.take_due(now, is_open, ticket);) {
     const Call& call = *find(ticket);
     const bool lags = call.is_held && context.status.leader;
-    if (lags && awaits_version(context, call.submission) && context.core.configuration().at != LogId{} &&
-        context.core.configuration().at.index <= context.status.commit) {
-      end(context, ticket, errc::cluster_too_old);
-      continue;
-    }
     end(context, ticket, call.copies > 0 ? errc::timeout : lags ? errc::not_caught_up : reason_of_delay(context));
   }
   if (read_again_at_ && now >= *read_again_at_) read_again_at_.reset();
@@ -372,9 +334,9 @@ TimePoint Forwarding::answer_due_at(const Context& context) const {
 }
 
 std::error_code Forwarding::reason_of_delay(const Context& context) const {
-  const bool is_founded = context.core.configuration().at != LogId{};
-  if (!context.status.leader || !is_founded || silences_ > 0) return errc::no_leader;
-  if (!allows_envelopes(context.core.configuration())) return errc::cluster_too_old;
+  const bool knows_members = context.core.committed_configuration().at != LogId{};
+  if (!context.status.leader || !knows_members || silences_ > 0) return errc::no_leader;
+  if (!core::is_at_floor(context.core)) return errc::cluster_too_old;
   return last_refusal_ ? last_refusal_ : errc::overloaded;
 }
 

@@ -74,7 +74,7 @@ class Forwarding {
   [[nodiscard]] std::uint64_t end_ticket() const { return first_ + calls_.size(); }
   /// Returns null if the call has ended.
   [[nodiscard]] Call* find(std::uint64_t ticket);
-  /// Releases or refuses the held calls, or asks for a read index.
+  /// Releases the held calls, or asks for a read index.
   void review_held(const Context& context);
   void read_commit(const Context& context);
   /// After a start, the own commit index can be too old to prove that the session of this core is new.
@@ -95,7 +95,7 @@ class Forwarding {
   static constexpr std::size_t kFirstWindow = 64;
 
   std::uint64_t origin_;
-  std::string id_;           // of the session of the calls without a client, from kReleaseClusterVersion on
+  std::string id_;           // of the session of the calls without a client
   base::Queue<Call> calls_;  // by ticket; the first one is open
   std::uint64_t first_ = 1;  // the ticket of the first call
   std::uint64_t next_ = 1;

@@ -6,7 +6,6 @@
 #include "core/members.hpp"
 #include "core/queries.hpp"
 #include "core/strangers.hpp"
-#include "protocol/relay.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -20,11 +19,6 @@ constexpr int kHandshakePauseTimeoutsMax = 10;
 bool is_about_votes(const MessageBody& body) {
   return std::holds_alternative<PreVote>(body) || std::holds_alternative<PreVoteReply>(body) ||
          std::holds_alternative<RequestVote>(body) || std::holds_alternative<RequestVoteReply>(body);
-}
-
-/// Such a node closes the connection on an RPC, and the leader could not tell it that it is too old.
-bool cannot_read_rpcs(const PeerProgress& follower) {
-  return follower.versions && follower.versions->newest.cluster < kNotesClusterVersion;
 }
 
 bool could_bootstrap(const CoreStatus& status) {
@@ -43,37 +37,11 @@ bool is_bootstrapped(const Context& context, const Routing& stranger) {
          !base::is_child(stranger.founder, context.status.founder, base::Descent::restore);
 }
 
-/// A cluster with a silent first member keeps a version without handshakes. So a stranger answers its requests, with
-/// term 0, which promises nothing. The founder in that answer is a sign by itself.
-void meet_without_handshake(const Context& context, const Message& message) {
-  const Routing& route = message.route;
-  const core::Encounter met{.is_bootstrapped = is_bootstrapped(context, route),
-                            .is_request = is_request(message.body),
-                            .is_awaited = core::has_never_joined(context.members(), route.from)};
-  if (core::shows_mistaken_bootstrap(met))
-    context.out.actions.emplace_back(Revelation{Revelation::Kind::split_brain, route.from, route.founder});
-  const bool is_append = std::holds_alternative<AppendEntries>(message.body);
-  if (!message.note.empty() || (!is_append && !std::holds_alternative<PreVote>(message.body))) return;
-  Message answer = codec::pack(rpc::reply_to(route, context.status.founder, rpc::Handshake{}));
-  answer.note = {};
-  answer.body = is_append ? MessageBody(AppendEntriesReply{}) : MessageBody(PreVoteReply{});
-  context.out.messages.push_back({std::move(answer), {}});
-}
-
-/// Answers the handshake of the parent of this cluster. Returns false if this cluster cannot say so yet.
-bool tell_of_recovery(const Context& context, const rpc::Rpc& rpc) {
-  if (context.core.committed_configuration().value.versions.cluster < kRelayClusterVersion) return false;
-  const rpc::Recovered recovered{context.status.commit};
-  rpc.is_request ? context.reply(rpc.route, recovered) : context.request(rpc.route.from, recovered);
-  return true;
-}
-
 }  // namespace
 
 Handshake::Handshake(const CoreOptions& options, const CoreStart& start, Metadata stored, Judging judging)
     : metadata_(std::move(stored)),
       judging_(judging),
-      supports_rpcs_(start.versions.newest.cluster >= kNotesClusterVersion),
       members_at_(start.recovered.configurations.empty() ? LogId{} : start.recovered.configurations.back().at),
       next_round_at_(start.now),
       pause_(options.heartbeat_interval),
@@ -91,7 +59,11 @@ bool Handshake::on_rpc(const Context& context, const rpc::Rpc& rpc) {
   }
   const auto* const handshake = std::get_if<rpc::Handshake>(&rpc.body);
   if (handshake == nullptr) return true;
-  if (base::supersedes(context.status.founder, route.founder) && tell_of_recovery(context, rpc)) return true;
+  if (base::supersedes(context.status.founder, route.founder)) {
+    const rpc::Recovered recovered{context.status.commit};
+    rpc.is_request ? context.reply(route, recovered) : context.request(route.from, recovered);
+    return true;
+  }
   const bool is_of_cluster = !core::is_of_other_cluster(route, context.status.founder) && !was_refused(context, route);
   if (route.founder == refused_founder_) refused_founder_ = {};
   const bool is_split = !is_of_cluster && meet(context, rpc, *handshake);
@@ -148,11 +120,8 @@ bool Handshake::on_message(const Context& context, const Message& message) {
   const bool is_of_leader = append != nullptr || std::holds_alternative<InstallSnapshot>(message.body);
   if (is_of_leader && !is_allowed(context, message)) return false;
   if (!is_of_leader || metadata_.starts.size() < 2 || witnesses_.contains(peer)) return true;
-  // A rolled-back disk has forgotten the terms that deposed this leader (§3.3), and must not help it to commit. Only a
-  // committed version proves that the leader answers a handshake.
-  const Configuration& committed = context.core.committed_configuration().value;
-  const std::uint32_t version = std::max(metadata_.members.value.versions.cluster, committed.versions.cluster);
-  if (version < kNotesClusterVersion || !has_rpcs(context) || !core::is_member(context.members(), peer) ||
+  // A rolled-back disk has forgotten the terms that deposed this leader (§3.3), and must not help it to commit.
+  if (!context.is_founded() || !core::is_member(context.members(), peer) ||
       core::is_of_other_cluster(message.route, context.status.founder)) {
     return true;
   }
@@ -175,7 +144,7 @@ bool Handshake::on_vote(const Context& context, const Message& message) const {
   const bool is_asked = std::holds_alternative<RequestVote>(message.body);
   const auto* const vote = std::get_if<RequestVoteReply>(&message.body);
   if (!is_asked && (vote == nullptr || !vote->granted)) return true;
-  if (metadata_.starts.size() < 2 || witnesses_.contains(route.from) || !has_rpcs(context)) return true;
+  if (metadata_.starts.size() < 2 || witnesses_.contains(route.from) || !context.is_founded()) return true;
   if (!core::is_member(context.members(), route.from) || core::is_of_other_cluster(route, context.status.founder))
     return true;
   if (!is_asked) return false;
@@ -189,7 +158,6 @@ bool Handshake::on_vote(const Context& context, const Message& message) const {
 /// Without a committed founder, the core refuses only the appends that name one of its entries, because equal ids would
 /// mean equal logs (§3.5). Its answers to the others would keep the leader from sending a handshake.
 void Handshake::on_refused(const Context& context, const Message& message) {
-  if (judging_ == Judging::all && context.status.founder != Incarnation{}) meet_without_handshake(context, message);
   if (judging_ == Judging::none || context.status.founder != Incarnation{}) return;
   if (!std::holds_alternative<AppendEntries>(message.body)) return;
   refused_founder_ = message.route.founder;
@@ -202,12 +170,8 @@ bool Handshake::was_refused(const Context& context, const Routing& route) const 
 }
 
 void Handshake::attach(const Context& context, Message& message) const {
-  if (!is_about_votes(message.body) || !has_rpcs(context)) return;
+  if (!is_about_votes(message.body) || !context.is_founded()) return;
   codec::attach(handshake_for(context, message.route.to), message);
-}
-
-bool Handshake::has_rpcs(const Context& context) const {
-  return supports_rpcs_ && context.members().versions.cluster >= kNotesClusterVersion;
 }
 
 rpc::Handshake Handshake::handshake_for(const Context& context, NodeId peer) const {
@@ -225,25 +189,22 @@ void Handshake::on_time(const Context& context) {
     if (!could_bootstrap(context.status))
       pause_ = std::min(2 * pause_, kHandshakePauseTimeoutsMax * options.election_timeout);
   }
-  if (context.now < ask_silent_at_ || !context.leads() || !has_rpcs(context)) return;
+  if (context.now < ask_silent_at_ || !context.leads() || !context.is_founded()) return;
   // A member of another cluster refuses the leader's messages, and may know no address to which it could send.
   const Duration silence = 2 * options.heartbeat_interval;
   ask_silent_at_ = context.now + silence;
   for (const PeerProgress& follower : context.core.progress()) {
-    if (follower.silent_for < silence || cannot_read_rpcs(follower)) continue;
+    if (follower.silent_for < silence) continue;
     context.request(follower.id, handshake_for(context, follower.id));
   }
 }
 
 bool Handshake::ask_round(const Context& context) const {
   const bool probes = could_bootstrap(context.status);
-  if (!probes && !has_rpcs(context)) return false;
+  if (!probes && !context.is_founded()) return false;
   std::vector<NodeId> asked = core::members(context.members());
   std::erase_if(asked,
                 [&](NodeId id) { return id == context.self.node || (probes ? probed_ : replied_).contains(id); });
-  for (const PeerProgress& follower : context.core.progress()) {
-    if (cannot_read_rpcs(follower)) std::erase(asked, follower.id);
-  }
   for (const NodeId peer : asked) {
     probes ? context.out.send(rpc::request_to(peer, {}, rpc::Probe{}))
            : context.request(peer, handshake_for(context, peer));
@@ -262,7 +223,7 @@ void Handshake::ask_latecomer(const Context& context, NodeId peer) {
   if (!latecomers_.insert(peer).second) return;
   if (could_bootstrap(context.status)) {
     context.out.send(rpc::request_to(peer, {}, rpc::Probe{}));
-  } else if (has_rpcs(context)) {
+  } else if (context.is_founded()) {
     context.request(peer, handshake_for(context, peer));
   }
 }
@@ -278,7 +239,7 @@ void Handshake::on_step(const Context& context, const Event& event, const CoreSt
   const LogId members_at = context.core.configuration().at;
   const auto* const peer = std::get_if<PeerChanged>(&event);
   if (members_at == members_at_ && (peer == nullptr || peer->event != PeerEvent::reachable)) return;
-  if (members_at != members_at_) has_new_members_ = has_rpcs(context);
+  if (members_at != members_at_) has_new_members_ = context.is_founded();
   members_at_ = members_at;
   pause_ = context.options.core.heartbeat_interval;
   next_round_at_ = std::min(next_round_at_, context.now + pause_);
@@ -296,7 +257,7 @@ void Handshake::end_suspicion(const Context& context) {
 void Handshake::follow_members(const Context& context) {
   const ConfigurationAt& committed = context.core.committed_configuration();
   ConfigurationAt& known = metadata_.members;
-  if (committed.at == known.at || committed.value.versions.cluster < kNotesClusterVersion) return;
+  if (committed.at == known.at || committed.value.founder == Incarnation{}) return;
   // After a restart, the core learns again what is committed.
   if (committed.at.index < known.at.index && committed.value.founder == known.value.founder) return;
   known = committed;

@@ -68,7 +68,6 @@ class Handshake {
   [[nodiscard]] bool is_allowed(const Context& context, const Message& message) const;
   /// Returns true if only a refusal of the core has shown that the sender belongs to another cluster.
   [[nodiscard]] bool was_refused(const Context& context, const Routing& route) const;
-  [[nodiscard]] bool has_rpcs(const Context& context) const;
   [[nodiscard]] bool has_answered(NodeId peer) const { return probed_.contains(peer) || replied_.contains(peer); }
   [[nodiscard]] rpc::Handshake handshake_for(const Context& context, NodeId peer) const;
   /// Asks the members that have not answered yet. Returns false if there are none.
@@ -81,7 +80,6 @@ class Handshake {
   Judging judging_;
   AllowedHistory allowed_;
   std::optional<LogIndex> caught_up_at_;  // the end of the log when the core stopped suspecting a loss
-  bool supports_rpcs_;
   bool has_new_members_ = false;
   LogId members_at_;
   Incarnation refused_founder_;  // of a leader whose handshake this node waits for, or zero

@@ -38,7 +38,7 @@ struct Submission {
   bool is_routed = false;          ///< see Stamp::is_routed
   bool releases_sessions = false;  ///< see Stamp::releases_sessions
 
-  /// With the envelope. Only a part of a SessionName counts, so that commands may be as large as in release 0.12.0. The
+  /// With the envelope. Only a part of a SessionName counts, so that it takes no room from the command. The
   /// rest fits, because the other numbers stay far below their 64 bits.
   [[nodiscard]] std::size_t bytes() const {
     const std::size_t id_bytes =

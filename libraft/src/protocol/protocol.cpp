@@ -43,17 +43,15 @@ void pass_on(const core::Output& wanted, Output& out) {
 Protocol::Protocol(const NodeOptions& options, const CoreStart& start, Setup setup)
     : options_(&options),
       self_(start.recovered.identity),
-      reads_rpcs_(start.versions.newest.cluster >= kNotesClusterVersion),
-      core_(core::make_core(options.core, start,
+      core_(core::make_core({options.core, setup.limits}, start,
                             {options.sleep_interval, options.preferred_leader, setup.gates_campaigns, true,
                              setup.omits_replies, setup.shares_log},
                             setup.tombstone)),
       status_(core_.status()),
       awaits_voters_(core::awaits_voters(core_)),
-      relay_(start.versions),
       forwarding_(setup.origin, setup.name),
       profiles_(self_.node, {setup.shares_log, setup.rpc_bytes_max, setup.replace_after}),
-      restore_check_(options, start, reads_rpcs_ && setup.judging == Judging::all && setup.metadata.starts.size() <= 1),
+      restore_check_(options, start, setup.judging == Judging::all && setup.metadata.starts.size() <= 1),
       handshake_(options.core, start, std::move(setup.metadata), setup.judging),
       joining_(options, status_),
       addresses_(self_.node, options.bootstrap.value_or(Configuration{})),
@@ -85,7 +83,7 @@ const Event* Protocol::step(TimePoint now, Input& input, Effects& effects, Outpu
                  [&](Supplied& data) { RepairSource::on_supplied(context, data.route, std::move(data.reply)); },
              },
              input);
-  if (handled != nullptr && read_clocks) profiles_.on_step(context, *handled, status_before_, effects, read_clocks);
+  if (handled != nullptr && read_clocks) profiles_.on_step(context, *handled, effects, read_clocks);
   if (!is_one_of<core::Input, Flush, Submitted, BatchAppended, CommandsSettled>(input)) revise();
   for (core::Notice& notice : out.notices) pass_on(core::step(core_, now, std::move(notice), effects), out);
   out.notices.clear();
@@ -133,7 +131,8 @@ const Event* Protocol::step_core(const Context& context, core::Input& input, Eff
 
 bool Protocol::on_message(const Context& context, const Message& message) {
   const NodeId peer = message.route.from;
-  const codec::Unpacked unpacked = codec::unpack(message, reads_rpcs_);
+  if (!version_check_.on_message(context, message)) return false;
+  const codec::Unpacked unpacked = codec::unpack(message);
   relay_.on_message(context, message);
   if (unpacked.error) context.out.actions.emplace_back(RpcUnreadable{});
   if (!unpacked.is_for_core) context.out.notices.emplace_back(core::RpcReceived{peer, !is_request(message.body)});

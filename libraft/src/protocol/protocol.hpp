@@ -14,6 +14,7 @@
 #include "protocol/joining.hpp"
 #include "protocol/recovery/repair_source.hpp"
 #include "protocol/relay.hpp"
+#include "protocol/version_check.hpp"
 
 #include <libraft/core.hpp>
 #include <libraft/export.hpp>
@@ -38,6 +39,7 @@ class LIBRAFT_EXPORT Protocol {
     AllowedHistory allowed_history = {};
     bool shares_log = false;                     ///< see core::Policy
     std::optional<Duration> replace_after = {};  ///< see Surroundings
+    base::Limits limits = {};
   };
 
   /// `options` outlive the protocol and its copies.
@@ -86,7 +88,6 @@ class LIBRAFT_EXPORT Protocol {
 
   const NodeOptions* options_;
   Identity self_;
-  bool reads_rpcs_;
   Core core_;
   CoreStatus status_;
   CoreStatus status_before_;
@@ -95,6 +96,7 @@ class LIBRAFT_EXPORT Protocol {
   std::uint64_t revision_ = 0;
   TimePoint side_deadline_ = kNever;  // of the machines that `revision_` covers
 
+  VersionCheck version_check_;
   Relay relay_;
   Forwarding forwarding_;
   Profiles profiles_;

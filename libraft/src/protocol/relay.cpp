@@ -106,8 +106,6 @@ void Relay::probe(const Context& context, Link& link, const Routing& route, std:
     if (link.direct_probes < kQuietProbes) ++link.direct_probes;
     return probes.push_back(probe);
   }
-  // A member of an older release could not read the RPC.
-  if (context.core.committed_configuration().value.versions.cluster < kRelayClusterVersion) return;
   const std::size_t before = probes.size();
   for (std::size_t tried = 0; tried < links_.size() && probes.size() < before + kRelaysProbed; ++tried) {
     const Link& other = links_[link.next_relay++ % links_.size()];
@@ -132,22 +130,18 @@ void Relay::on_message(const Context& context, const Message& message) {
   context.out.log(LogLevel::info, "node {} answers directly again", link->peer.value);
 }
 
-bool Relay::knows_relay(const Context& context, NodeId via) {
-  return context.members().versions.cluster >= kRelayClusterVersion && find(via) != nullptr;
-}
-
 void Relay::on_rpc(const Context& context, const rpc::Rpc& rpc, const IsAddressCertain& is_address_certain) {
   const auto* const relayed = std::get_if<rpc::Relayed>(&rpc.body);
   if (relayed == nullptr) return;
   const Routing& route = relayed->message.route;
   const bool is_of_group = route.cluster == context.self.cluster && route.group == context.self.group;
-  const bool is_valid = is_supported_ && is_of_group && rpc.route.exchange != kRelayedExchange;
+  const bool is_valid = is_of_group && rpc.route.exchange != kRelayedExchange;
   const bool is_for_this_disk = route.to == context.self.node && (route.to_incarnation == Incarnation{} ||
                                                                   route.to_incarnation == context.self.incarnation);
   const bool has_passed_another = route.from != rpc.route.from && route.from != context.self.node;
   if (is_valid && is_for_this_disk && has_passed_another) return take_own(context, rpc, is_address_certain);
   if (rpc.is_request) context.reply(rpc.route, rpc::Declined{});
-  if (!is_valid || !knows_relay(context, rpc.route.from)) return;
+  if (!is_valid || find(rpc.route.from) == nullptr) return;
   if (route.from != rpc.route.from || find(route.to) == nullptr) return;
   context.request(route.to, *relayed);
   context.out.messages.back().message.route.exchange = kPassedOnExchange;
@@ -156,7 +150,7 @@ void Relay::on_rpc(const Context& context, const rpc::Rpc& rpc, const IsAddressC
 /// A node that is empty or far behind may have no address for the relay. So its answer returns as the reply.
 void Relay::take_own(const Context& context, const rpc::Rpc& rpc, const IsAddressCertain& is_address_certain) {
   Message message = std::get<rpc::Relayed>(rpc.body).message;
-  Link* const link = knows_relay(context, rpc.route.from) ? find(message.route.from) : nullptr;
+  Link* const link = find(rpc.route.from) != nullptr ? find(message.route.from) : nullptr;
   if (link == nullptr && rpc.is_request && is_request(message.body)) {
     if (carriers_.size() == kCarriersMax) carriers_.erase(carriers_.begin());
     carriers_.push_back({message.route.from, rpc.route});

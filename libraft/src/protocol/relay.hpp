@@ -15,8 +15,6 @@
 
 namespace libraft::protocol {
 
-/// The cluster version from which on members relay messages, and tell old replicas of a recovery.
-inline constexpr std::uint32_t kRelayClusterVersion = 7;
 /// The Routing::exchange of a relayed message, and so of its reply.
 inline constexpr std::uint64_t kRelayedExchange = std::numeric_limits<std::uint64_t>::max();
 
@@ -28,8 +26,6 @@ class Relay {
  public:
   /// Returns false for a member whose address may be wrong. A detour would hide that.
   using IsAddressCertain = std::function<bool(NodeId)>;
-
-  explicit Relay(const MemberVersions& own) : is_supported_(own.newest.cluster >= kRelayClusterVersion) {}
 
   /// Wraps the messages that take a detour, and adds probes. Their routes are complete, and they may leave now.
   void on_sending(const Context& context, std::vector<Message>& messages, const IsAddressCertain& is_address_certain);
@@ -67,13 +63,11 @@ class Relay {
   /// Returns false if no carrier waits for a reply to the receiver of `message`.
   [[nodiscard]] bool answer_carrier(const Context& context, Message& message);
   void take_own(const Context& context, const rpc::Rpc& rpc, const IsAddressCertain& is_address_certain);
-  [[nodiscard]] bool knows_relay(const Context& context, NodeId via);
   void probe(const Context& context, Link& link, const Routing& route, std::vector<Message>& probes) const;
   void take_detour(const Context& context, Link& link);
 
   static void tell_core(const Context& context, const Link& link);
 
-  bool is_supported_;
   std::vector<Link> links_;        // one for each other member, ascending
   std::vector<Carrier> carriers_;  // the oldest first
 };

@@ -58,7 +58,6 @@ TEST_CASE("a handshake travels with a message of Raft, which still reaches the c
   const codec::Unpacked unpacked = codec::unpack(message);
   CHECK((unpacked.rpcs == std::vector{Rpc{{}, handshake, false, true}, Rpc{{}, ProbeReply{{5}}, false}}));
   CHECK(unpacked.is_for_core);
-  CHECK(codec::unpack(message, false).rpcs.size() == 1);
 }
 
 }  // namespace libraft::rpc

@@ -8,8 +8,8 @@ using namespace libraft::core;
 
 namespace {
 
-CoreOptions options(std::size_t messages, std::size_t bytes = 1u << 20) {
-  CoreOptions result;
+base::CoreSettings options(std::size_t messages, std::size_t bytes = 1u << 20) {
+  base::CoreSettings result;
   result.in_flight_messages_max = messages;
   result.in_flight_bytes_max = bytes;
   return result;

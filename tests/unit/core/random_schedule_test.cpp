@@ -24,10 +24,10 @@ bool destroys_unnoticed(std::uint64_t seed) {
 }
 
 /// Small numbers, so that every bound is met.
-CoreOptions small_options(std::uint64_t seed) {
+base::CoreSettings small_options(std::uint64_t seed) {
   std::mt19937_64 random(seed ^ 0x5eed);
   const auto draw = [&](std::size_t bound) { return static_cast<std::size_t>(random() % bound); };
-  CoreOptions options;
+  base::CoreSettings options;
   options.trailing_entries = draw(5);
   // Where followers hold back compaction hardly at all, they get snapshots of what is on its way to their disks.
   if (draw(2) == 0) options.trailing_entries_for_followers_max = draw(5);

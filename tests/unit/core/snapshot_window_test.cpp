@@ -28,7 +28,8 @@ struct WindowRun {
 };
 
 /// Sends `size` bytes over a link without loss, whose queue has no bound.
-WindowRun run_window(SnapshotWindow& window, const CoreOptions& options, const ModelLink& link, std::uint64_t size) {
+WindowRun run_window(SnapshotWindow& window, const base::CoreSettings& options, const ModelLink& link,
+                     std::uint64_t size) {
   struct Part {
     std::uint64_t end;
     Seconds answered_at;
@@ -58,7 +59,7 @@ WindowRun run_window(SnapshotWindow& window, const CoreOptions& options, const M
   return run;
 }
 
-WindowRun run_window(const CoreOptions& options, const ModelLink& link, std::uint64_t size) {
+WindowRun run_window(const base::CoreSettings& options, const ModelLink& link, std::uint64_t size) {
   SnapshotWindow window(options);
   return run_window(window, options, link, size);
 }
@@ -66,7 +67,7 @@ WindowRun run_window(const CoreOptions& options, const ModelLink& link, std::uin
 }  // namespace
 
 TEST_CASE("a snapshot fills slow, fast and long links, and no part takes long enough to count as lost") {
-  const CoreOptions options;
+  const base::CoreSettings options;
   for (const double mbit : {1, 2, 10, 100, 1000}) {
     for (const double round_trip : {0.0001, 0.02, 0.1}) {
       CAPTURE(mbit, round_trip);
@@ -80,7 +81,7 @@ TEST_CASE("a snapshot fills slow, fast and long links, and no part takes long en
 
 TEST_CASE("the window of a snapshot stays within the bounds on parts and bytes") {
   const ModelLink link{1e10, Seconds(0.02)};
-  CoreOptions options;
+  base::CoreSettings options;
   CHECK(run_window(options, link, 1u << 30).most_bytes == options.in_flight_bytes_max);
   options.snapshot_chunk_bytes = 1u << 20;
   CHECK(run_window(options, link, 1u << 30).most_bytes == options.in_flight_bytes_max);
@@ -96,7 +97,7 @@ TEST_CASE("the window of a snapshot stays within the bounds on parts and bytes")
 }
 
 TEST_CASE("the window of a snapshot shrinks when its link becomes slow") {
-  const CoreOptions options;
+  const base::CoreSettings options;
   SnapshotWindow window(options);
   const std::uint64_t first = window.bytes();
   std::uint64_t stored = 0;

@@ -43,9 +43,9 @@ struct ApplierFixture : PartFixture {
     };
   }
   void query(const std::string& text) { applier.query({}, text); }
-  static NodeOptions make_options() {
-    NodeOptions options;
-    options.core.apply_entries_max = 4;
+  static base::NodeSettings make_options() {
+    base::NodeSettings options;
+    options.apply_entries_max = 4;
     return options;
   }
 
@@ -56,7 +56,7 @@ struct ApplierFixture : PartFixture {
   ListMachine list{state};
   node::SessionMachine machine{list, 0};
   std::unique_ptr<Storage> storage = memory_storage();
-  const NodeOptions options = make_options();
+  const base::NodeSettings options = make_options();
   node::Applier applier{options, machine, *storage, runtime, LogId{}, {told, reporter}};
 };
 

@@ -9,9 +9,8 @@ namespace {
 
 /// Three voters with the newest versions, of which node 1 leads.
 struct LedByFirst {
-  explicit LedByFirst(const std::function<void(NodeOptions&)>& adjust = {})
+  explicit LedByFirst(const std::function<void(base::NodeSettings&)>& adjust = {})
       : world(3, [&adjust](NodeOptions& options) {
-          options.founds_with_newest_versions = true;
           options.bootstrap->attributes = {{{1}, 2}};
           if (adjust) adjust(options);
         }) {

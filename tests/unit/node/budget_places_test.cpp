@@ -71,11 +71,10 @@ struct HostedGroup {
   }
 
   std::vector<std::shared_ptr<node::SharedBudget>> budgets;
-  WalWorld world{3, [](NodeOptions& options) {
+  WalWorld world{3, [](base::NodeSettings& options) {
                    options.preferred_leader = NodeId{1};
-                   options.founds_with_newest_versions = true;
                    options.core.trailing_entries = options.core.trailing_entries_for_followers_max = 0;
-                   options.core.snapshot_chunk_bytes = 4;
+                   options.snapshot_chunk_bytes = 4;
                  }};
   HeldPlace other;
   HeldPlace another;

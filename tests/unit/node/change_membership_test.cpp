@@ -259,18 +259,6 @@ TEST_CASE("a cancellation keeps a voter that the change has promoted already") {
   CHECK(leader.status().configuration.learners.empty());
 }
 
-TEST_CASE("before cluster version 7, a cancellation leaves the new node as a learner") {
-  NodeWorld world(3, [](NodeOptions& options) { options.hold_versions = true; });
-  Member& leader = settle(world);
-  REQUIRE(leader.status().versions.cluster < kJoinersClusterVersion);
-  leader.change(replacing(leader, world.follower_of(leader), {4}));
-  world.pass(1s);
-  const auto cancellation = cancel(leader);
-  REQUIRE(world.run_until([&] { return cancellation->is_done(); }));
-  CHECK(voters_at(leader) == Ids{1, 2, 3});
-  CHECK(ids_of(leader.status().configuration.learners) == Ids{4});
-}
-
 TEST_CASE("a cancellation needs the leader, and the change that the caller has seen") {
   NodeWorld world(3);
   Member& leader = settle(world);
@@ -315,7 +303,7 @@ TEST_CASE("a node that asks to join waits for a replacement to end, and takes th
   Member& leaving = world.follower_of(leader);
   leader.change(replacing(leader, leaving, {4}));
   leaving.crash();
-  NodeOptions options = leader.options;
+  base::NodeSettings options = leader.options;
   options.bootstrap.reset();
   options.join = Joining{{leader.id, ""}, ""};
   world.create_and_start(world.add({5}, options));

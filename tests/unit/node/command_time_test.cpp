@@ -98,22 +98,6 @@ TEST_CASE("the time stands still after a clock was ahead, across snapshots and r
   CHECK(times_in_feed(world, member) == std::map<std::string, WallTime>{{"a", ahead}, {"b", ahead}, {"c", later}});
 }
 
-TEST_CASE("a node that stamps commands refuses them until the cluster version allows a time") {
-  NodeWorld world(3, stamp);
-  world[3].options.hold_versions = true;
-  world.create_and_start_all();
-  Member& leader = world.elect();
-  CHECK(error_of(world, leader.propose("a")) == errc::cluster_too_old);
-  CHECK(error_of(world, world.follower_of(leader).submit("b")) == errc::cluster_too_old);
-  const Future<Applied> waiting = world[1].submit("c");
-  world[3].crash();
-  world[3].options.hold_versions = false;
-  world.create_and_start(world[3]);
-  CHECK_FALSE(error_of(world, waiting));
-  CHECK(world[1].machine->commands == std::vector<std::string>{"c"});
-  CHECK(world[1].machine->times.contains("c"));
-}
-
 TEST_CASE("the time counts toward the size of a command") {
   NodeWorld world(1, stamp);
   world[1].options.core.command_bytes_max = 100;

@@ -311,20 +311,4 @@ TEST_CASE("an idle cluster compares nothing, and verify names the members that i
   CHECK(interrupted->error == errc::not_leader);
 }
 
-TEST_CASE("nothing is compared before the cluster version allows it") {
-  ComparedWorld world(3);
-  int notes = 0;
-  filter(world[1], [&](const Message& message) { return (notes += carries<rpc::CheckpointWanted>(message)) >= 0; });
-  for (const std::uint64_t id : {1u, 2u, 3u}) {
-    world[id].create();
-    if (id == 3) world[id].node->act_as_release(kSessionsClusterVersion);
-    world[id].start();
-  }
-  world.elect().transfer(NodeId{1}, 5s);
-  world.pass(5s);
-  REQUIRE(world[1].status().versions.cluster == kSessionsClusterVersion);
-  CHECK(world.verify().error == errc::cluster_too_old);
-  CHECK(notes == 0);
-}
-
 }  // namespace libraft::test

@@ -19,7 +19,7 @@ namespace {
 struct DriverFixture : PartFixture, node::Driver::Host, node::CoreListener {
   virtual ~DriverFixture() { driver.close(); }
 
-  void on_core_started(const CoreOptions&, const CoreStart&, const CoreStatus&) override {}
+  void on_core_started(const base::CoreSettings&, const CoreStart&, const CoreStatus&) override {}
   void on_core_step(const node::CoreStep& step) override {
     CHECK(!is_in_step);
     is_in_step = true;
@@ -56,7 +56,7 @@ struct DriverFixture : PartFixture, node::Driver::Host, node::CoreListener {
   ListMachine list{std::make_shared<ListMachine::State>()};
   node::SessionMachine machine{list, 0};
   std::unique_ptr<Storage> storage = memory_storage();
-  const NodeOptions options;
+  const base::NodeSettings options;
   node::Driver driver{{options, *storage, transport, machine, runtime, reporter}, *this, core_start(), {}, this};
 };
 

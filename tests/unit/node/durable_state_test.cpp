@@ -31,9 +31,9 @@ struct StoredLists {
 class ListWorld : private StoredLists, public WalWorld {
  public:
   ListWorld(std::uint64_t voters, Kind kind, const std::function<void(CoreOptions&)>& adjust = {})
-      : WalWorld(voters, [&](NodeOptions& options) {
+      : WalWorld(voters, [&](base::NodeSettings& options) {
           options.core.trailing_entries = options.core.trailing_entries_for_followers_max = 0;
-          options.core.snapshot_chunk_bytes = 100;
+          options.snapshot_chunk_bytes = 100;
           if (adjust) adjust(options.core);
         }) {
     for (std::uint64_t id = 1; id <= voters; ++id) {
@@ -221,7 +221,8 @@ TEST_CASE("a transfer continues after a restart, and the log waits for it") {
 TEST_CASE("a power failure at any call of a transfer loses nothing") {
   const Kind kind = GENERATE(Kind::streamed, Kind::files);
   for (std::uint64_t call = 0;; ++call) {
-    ListWorld world(3, kind, [](CoreOptions& options) { options.snapshot_chunk_bytes = 700; });
+    ListWorld world(3, kind);
+    for (const std::uint64_t id : {1u, 2u, 3u}) world[id].options.snapshot_chunk_bytes = 700;
     world.start();
     Member& follower = world.leave_behind();
     world.restart(follower);

@@ -12,7 +12,6 @@ using Texts = std::vector<std::string>;
 
 auto holding(std::uint64_t bytes_max, std::size_t cache_bytes = 0) {
   return [=](NodeOptions& options) {
-    options.founds_with_newest_versions = true;
     options.core.trailing_entries = 0;
     options.core.held_bytes_max = bytes_max;
     options.core.entry_cache_bytes = cache_bytes;
@@ -185,7 +184,7 @@ TEST_CASE("a held log outlives snapshots and restarts, with its repeats and its 
 }
 
 TEST_CASE("without a hold, the feed begins after the snapshot from which the node has started") {
-  NodeWorld world(1, [](NodeOptions& options) { options.founds_with_newest_versions = true; });
+  NodeWorld world(1);
   world.create_and_start_all();
   Member& node = world.elect();
   const LogIndex first = submit_as(world, node, "a", 1);

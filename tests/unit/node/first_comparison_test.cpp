@@ -12,7 +12,6 @@ struct Beginning {
   Beginning(std::uint64_t voters, bool sleeps, Duration interval = 1h)
       : world(voters, [=](NodeOptions& options) {
           options.compare_interval = interval;
-          options.founds_with_newest_versions = true;
           if (sleeps) options.sleep_interval = 60s;
         }) {}
 

@@ -12,12 +12,11 @@
 namespace libraft::test {
 namespace {
 
-/// Nodes with state machine version 2 that found their cluster as start_node() does. Node 1 wins the first election.
+/// Nodes with state machine version 2. Node 1 wins the first election.
 struct Founders : NodeWorld {
   explicit Founders(std::uint64_t count) : NodeWorld(count), size(count) {
     for (std::uint64_t id = 1; id <= size; ++id) {
       Member& member = (*this)[id];
-      member.options.founds_with_newest_versions = true;
       member.options.state_machine_version = 2;
       member.options.core.trailing_entries = 0;
       if (id != 1) member.options.core.election_timeout = 3s;
@@ -75,7 +74,7 @@ TEST_CASE("founders of different releases begin with the versions that all suppo
   world[upgraded].options.hold_versions = holds;
   world.create_and_start_all();
   world.submit("a");
-  world.check_all({holds ? 6 : kNewestClusterVersion, 1}, "a1");
+  world.check_all({holds ? 9 : kNewestClusterVersion, 1}, "a1");
 
   for (std::uint64_t id = 1; id <= world.size; ++id) {
     world[id].options.state_machine_version = 2;
@@ -87,22 +86,31 @@ TEST_CASE("founders of different releases begin with the versions that all suppo
   world.check_all({kNewestClusterVersion, 2}, "a1b2");
 }
 
-TEST_CASE("a founder of an older library limits the first cluster version") {
-  const std::uint32_t release = GENERATE(2u, 3u, 5u, 6u);
+TEST_CASE("a founder of the previous release limits the first cluster version") {
   Founders world(3);
-  for (const std::uint64_t id : {1u, 2u, 3u}) world.start(id, id == 3 ? release : kNewestClusterVersion);
+  for (const std::uint64_t id : {1u, 2u, 3u}) world.start(id, id == 3 ? kOldestClusterVersion : kNewestClusterVersion);
   world.await(world.elect().propose("a"));
-  world.check_all({release, release == 2 ? 0u : 2u}, release == 2 ? "a0" : "a2");
+  world.check_all({kOldestClusterVersion, 2}, "a2");
+}
+
+TEST_CASE("a group begins at once with the version that its host knows, although a founder is silent") {
+  Founders world(3);
+  for (const std::uint64_t id : {1u, 2u}) {
+    world[id].options.state_machine_version = 0;
+    world.create_and_start(world[id]);
+    world[id].node->set_provenance({.known_cluster_version = kNewestClusterVersion});
+  }
+  CHECK(world.elect().status().configuration.versions == Versions{kNewestClusterVersion, 0});
 }
 
 TEST_CASE("the storage of a founder limits the first cluster version") {
   Founders world(3);
   world[GENERATE(1u, 2u)].wrap_storage = [](auto below) {
-    return std::make_unique<StorageOfVersion<5>>(std::move(below));
+    return std::make_unique<StorageOfVersion<9>>(std::move(below));
   };
   world.create_and_start_all();
   world.submit("a");
-  world.check_all({5, 2}, "a2");
+  world.check_all({9, 2}, "a2");
 }
 
 TEST_CASE("a cluster that is founded under a hold serves, and each node can go back") {
@@ -112,9 +120,9 @@ TEST_CASE("a cluster that is founded under a hold serves, and each node can go b
   world.submit("a");
   for (const std::uint64_t id : {1u, 2u, 3u}) {
     world[id].options.state_machine_version = 1;
-    world.start(id, 6);
+    world.start(id, 9);
   }
-  world.check_all({6, 0}, "a0");
+  world.check_all({9, 0}, "a0");
 }
 
 TEST_CASE("a cluster serves without a founder, and that one can come late with an older release") {
@@ -122,22 +130,12 @@ TEST_CASE("a cluster serves without a founder, and that one can come late with a
   for (std::uint64_t id = 1; id < world.size; ++id) world.start(id);
   world.await(world.elect().propose("a"));
   world.submit("b");
-  CHECK(world[1].status().versions == Versions{6, 0});
+  CHECK(world[1].status().versions == Versions{9, 0});
   world[world.size].options.state_machine_version = 1;
-  world.start(world.size, 6);
+  world.start(world.size, 9);
   world.pass(5s);
   world.submit("c");
-  world.check_all({6, 1}, "a0b0c1");
-}
-
-TEST_CASE("a cluster begins no lower than a founder that would apply the log in its own version") {
-  Founders world(3);
-  world[1].options.hold_versions = GENERATE(false, true);
-  world[2].options.state_machine_version = 1;
-  world.start(1);
-  world.start(2, 6);
-  world.submit("a");
-  CHECK(world[1].status().versions == Versions{6, 1});
+  world.check_all({9, 1}, "a0b0c1");
 }
 
 TEST_CASE("the successor of a leader that dies before its first entry founds the cluster") {
@@ -146,7 +144,7 @@ TEST_CASE("the successor of a leader that dies before its first entry founds the
   REQUIRE(world.elect().status().log_last == LogId{});
   world[1].crash();
   world.submit("a");
-  CHECK(world.elect().status().versions == Versions{6, 0});
+  CHECK(world.elect().status().versions == Versions{9, 0});
 }
 
 TEST_CASE("a proposal that cannot wait for the first entry is certainly not done") {

@@ -1,5 +1,6 @@
 // Nodes that need space before they can run: at their start, in a repair, and after a recovery.
 #include "storage/forwarding_storage.hpp"
+#include "storage/shared/shared_log.hpp"
 #include "support/catch.hpp"
 #include "support/stored_list.hpp"
 #include "wal_world.hpp"
@@ -18,12 +19,12 @@ constexpr std::uint64_t kUnlimited = testkit::FaultFileSystem::kUnlimited;
 
 /// Each node has a wal_storage, or a shared log of its own.
 struct World : WalWorld {
-  World(std::uint64_t voters, bool is_shared, const std::function<void(NodeOptions&)>& adjust = {})
+  World(std::uint64_t voters, bool is_shared, const std::function<void(base::NodeSettings&)>& adjust = {})
       : WalWorld(voters, adjust) {
     for (std::uint64_t id = 1; id <= voters && is_shared; ++id) {
       (*this)[id].wrap_storage = [files = &disk((*this)[id])](const std::unique_ptr<Storage>&) {
-        const auto log = shared_log(
-            "/data", {.files = files, .segment_bytes = 4096, .has_thread = false, .memo_keeps_suspicion = true});
+        const auto log = storage::shared::hosted_log(
+            "/data", {.files = files, .segment_bytes = 4096, .memo_keeps_suspicion = true}, {.has_thread = false});
         REQUIRE_FALSE(log->open());
         return log->storage(GroupId{});
       };

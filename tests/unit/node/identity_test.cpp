@@ -145,18 +145,15 @@ TEST_CASE("a second cluster that has acknowledged a write fails and keeps its da
 }
 
 TEST_CASE("a cluster that has shrunk to its founder does not give way to the wiped nodes that have left it") {
-  const bool has_handshakes = GENERATE(true, false);
   const bool has_snapshot = GENERATE(false, true);
-  CAPTURE(has_handshakes, has_snapshot);
-  NodeWorld world(3, [&](NodeOptions& options) { options.hold_versions = !has_handshakes; });
+  CAPTURE(has_snapshot);
+  NodeWorld world(3);
   world.create_and_start_all();
   Member& founder = world.elect();
   founder.propose("old");
   world.pass(1s);
   const auto changed = founder.change({founder.id.value});
   REQUIRE(world.run_until([&] { return changed->is_done(); }));
-  REQUIRE((founder.status().versions.cluster >= kNotesClusterVersion) == has_handshakes);
-  founder.options.hold_versions = false;
   restart_sole_voter(world, founder, has_snapshot);
   world.network.disconnect(founder.id);
   Member* wiped = nullptr;
@@ -165,8 +162,6 @@ TEST_CASE("a cluster that has shrunk to its founder does not give way to the wip
     wiped = &world[id];
     wiped->crash();
     wiped->lose_disk();
-    // Otherwise, the second cluster would have no handshakes until all of its members have answered.
-    wiped->options.founds_with_newest_versions = true;
   }
   for (std::uint64_t id = 1; id <= 3; ++id) {
     if (id != founder.id.value) world.create_and_start(world[id]);
@@ -182,9 +177,8 @@ TEST_CASE("a new node that has begun alone and the cluster that waits for it nam
   NodeWorld world(3);
   world.create_and_start_all();
   Member& leader = world.elect();
-  NodeOptions options = leader.options;
+  base::NodeSettings options = leader.options;
   options.bootstrap = Configuration{{{NodeId{4}, {}}}, {}, {}};
-  options.founds_with_newest_versions = GENERATE(false, true);
   Member& alone = world.add(NodeId{4}, options);
   world.create_and_start(alone);
   REQUIRE(world.run_until([&] { return alone.leads(); }));

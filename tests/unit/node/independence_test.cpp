@@ -11,7 +11,7 @@ namespace {
 
 /// Records how many commands each Propose event has.
 struct ProposeSizes final : node::CoreListener {
-  void on_core_started(const CoreOptions&, const CoreStart&, const CoreStatus&) override {}
+  void on_core_started(const base::CoreSettings&, const CoreStart&, const CoreStatus&) override {}
   void on_core_step(const node::CoreStep& step) override {
     if (const auto* propose = std::get_if<Propose>(&step.event)) sizes.push_back(propose->commands.size());
   }

@@ -30,7 +30,8 @@ struct LazyPlaces {
 
 class LazyWorld : private LazyPlaces, public WalWorld {
  public:
-  LazyWorld(std::uint64_t voters, LogKind log, ListKind kind, const std::function<void(NodeOptions&)>& adjust = {})
+  LazyWorld(std::uint64_t voters, LogKind log, ListKind kind,
+            const std::function<void(base::NodeSettings&)>& adjust = {})
       : WalWorld(voters, [&](NodeOptions& options) {
           options.scrub_pause = 1h;
           if (adjust) adjust(options);
@@ -46,7 +47,8 @@ class LazyWorld : private LazyPlaces, public WalWorld {
       };
       member.wrap_storage = [files = place.reads.get(), log](const std::unique_ptr<Storage>&) {
         if (log == LogKind::wal) return wal_storage("/data", {.files = files, .segment_bytes = 16u << 10});
-        const auto all = shared_log("/data", {.files = files, .segment_bytes = 16u << 10, .has_thread = false});
+        const auto all =
+            storage::shared::hosted_log("/data", {.files = files, .segment_bytes = 16u << 10}, {.has_thread = false});
         static_cast<void>(all->open());  // the storage reports an error
         return all->storage(GroupId{});
       };
@@ -119,7 +121,6 @@ TEST_CASE("a node without a scrub or without a durable index verifies its log at
 TEST_CASE("a node repairs the damage that its lazy start has skipped even if it sleeps") {
   const bool sleeps = GENERATE(false, true);
   LazyWorld world(3, GENERATE(LogKind::wal, LogKind::shared), ListKind::streamed, [&](NodeOptions& options) {
-    options.founds_with_newest_versions = true;
     options.scrub_bytes_per_second = 22'000;
     if (!sleeps) return;
     options.sleep_interval = 60s;

@@ -174,7 +174,7 @@ TEST_CASE("a state machine with durable state gets only the entries that it lack
 
 TEST_CASE("a node without members waits, and never campaigns") {
   NodeWorld world(1);
-  NodeOptions options = world[1].options;
+  base::NodeSettings options = world[1].options;
   options.bootstrap.reset();
   Member& joiner = world.add(NodeId{9}, options);
   world.create_and_start(joiner);
@@ -438,7 +438,7 @@ TEST_CASE("with no_space_max, a node whose disk stays full fails, and can restar
 }
 
 TEST_CASE("a follower with a full disk retries its write until it succeeds") {
-  NodeWorld world(3, [](NodeOptions& options) { options.no_space_retry_interval = 20ms; });
+  NodeWorld world(3, [](base::NodeSettings& options) { options.no_space_retry_interval = 20ms; });
   const auto faults = make_faulty(world[1]);
   world.create_and_start_all();
   REQUIRE(world.run_until([&] { return world.leader() != nullptr && !world[1].leads(); }));

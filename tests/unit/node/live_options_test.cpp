@@ -68,9 +68,9 @@ TEST_CASE("timeouts can fall and rise by much without an election, and the next 
 }
 
 TEST_CASE("a snapshot that is being sent slowly speeds up when the limit ends") {
-  NodeWorld world(1, [](NodeOptions& options) {
+  NodeWorld world(1, [](base::NodeSettings& options) {
     options.core.snapshot_bytes_per_second_max = 1;
-    options.core.snapshot_chunk_bytes = 100;
+    options.snapshot_chunk_bytes = 100;
     options.core.trailing_entries = 0;
   });
   world.create_and_start_all();

@@ -26,6 +26,7 @@ struct Written {
 
 /// Returns the results that the test has prepared, and then success.
 struct ScriptedStorage final : Storage {
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
   Result<std::optional<RecoveredState>> open() override { return std::optional<RecoveredState>(); }
   std::error_code format(const Identity&, const Configuration&) override { return {}; }
   std::error_code write(const WriteBatch& batch) override { return take(batch, false); }
@@ -123,8 +124,8 @@ struct WriterFixture : PartFixture {
     return ids;
   }
   std::uint64_t count(node::Mark mark) const { return reporter.marks().count(mark); }
-  static NodeOptions make_options() {
-    NodeOptions options;
+  static base::NodeSettings make_options() {
+    base::NodeSettings options;
     options.write_bytes_max = 1000;
     options.no_space_retry_interval = 500ms;
     options.no_space_max = 2s;
@@ -134,7 +135,7 @@ struct WriterFixture : PartFixture {
 
   ScriptedStorage storage;
   std::uint64_t last_id = 0;
-  const NodeOptions options = make_options();
+  const base::NodeSettings options = make_options();
   node::LogWriter writer{options, storage, runtime, {told, sender, reporter}};
 };
 

@@ -96,7 +96,7 @@ TEST_CASE_METHOD(Import, "an imported cluster begins with the version of its sta
   world.pass(3s);
   CHECK(done->value.reply.view() == "2");
   CHECK(world[1].status().versions ==
-        (holds ? Versions{kComparisonsClusterVersion, 3} : Versions{kNewestClusterVersion, 4}));
+        (holds ? Versions{kOldestClusterVersion, 3} : Versions{kNewestClusterVersion, 4}));
 }
 
 TEST_CASE_METHOD(Import, "a node refuses an imported state of a newer version") {

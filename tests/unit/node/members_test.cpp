@@ -45,18 +45,15 @@ TEST_CASE("a node that finds no leader logs the members that do not answer") {
 }
 
 TEST_CASE("each node keeps the addresses that it was given, also while its peers do not answer") {
-  const bool is_held = GENERATE(false, true);
-  NodeWorld world(3, [is_held](NodeOptions& options) { options.hold_versions = is_held; });
+  NodeWorld world(3);
   for (const std::uint64_t id : {1u, 2u, 3u}) {
     for (Peer& peer : world[id].options.bootstrap->voters) peer.address = fmt::format("{}-to-{}", id, peer.id.value);
   }
   world.create_and_start_all();
   Member& node = world.follower_of(world.elect());
   world.pass(1s);
-  if (!is_held) {  // version 2 does not store which members have moved
-    const auto saved = node.snapshot();
-    REQUIRE(world.run_until([&] { return saved->is_done(); }));
-  }
+  const auto saved = node.snapshot();
+  REQUIRE(world.run_until([&] { return saved->is_done(); }));
   for (const std::uint64_t id : {1u, 2u, 3u}) world[id].crash();
   world.create_and_start(node);
   world.pass(20s);
@@ -69,9 +66,7 @@ TEST_CASE("each node keeps the addresses that it was given, also while its peers
 }
 
 TEST_CASE("a member that a change has moved is looked for at its stored address, and then at the given one") {
-  const bool is_held = GENERATE(false, true);
   NodeWorld world = world_with_addresses();
-  world[1].options.hold_versions = is_held;
   world.create_and_start_all();
   Member& leader = world.elect();
   Membership goal{leader.options.bootstrap->voters, {}};
@@ -87,8 +82,7 @@ TEST_CASE("a member that a change has moved is looked for at its stored address,
   for (const std::uint64_t id : {1u, 2u, 3u}) world[id].crash();
   world.create_and_start(world[1]);
   world.run();
-  // In version 2, the move is forgotten with the log, so the node finds the member by trying.
-  CHECK(world[1].status().moved.size() == (is_held ? 1 : 0));
+  CHECK(world[1].status().moved.empty());
   CHECK(world.run_until([&] { return world[1].logger->count("trying node 2 at new-2") > 0; }));
   CHECK(world.run_until([&] { return world[1].logger->count("trying node 2 at old-2") > 0; }));
   CHECK(world[1].logger->count("trying node 3") == 0);

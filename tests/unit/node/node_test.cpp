@@ -7,6 +7,7 @@ namespace {
 
 /// Shows the test the sink of the node, so that the test can deliver messages itself.
 struct OpenTransport final : Transport {
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
   OpenTransport(std::unique_ptr<Transport> wrapped, MessageSink*& where) : inner(std::move(wrapped)), sink(where) {}
   [[nodiscard]] TransportLimits limits() const override { return inner->limits(); }
   std::error_code start(const Identity& self, MessageSink& to) override {

@@ -155,7 +155,7 @@ struct LogLines final : Logger {
 /// A node with its parts. Its disk survives when the node ends.
 class Member {
  public:
-  Member(NodeId node_id, NodeOptions node_options, const LocalNetwork& local_network)
+  Member(NodeId node_id, base::NodeSettings node_options, const LocalNetwork& local_network)
       : id(node_id), options(std::move(node_options)), network(local_network) {
     options.id = id;
   }
@@ -178,7 +178,7 @@ class Member {
     components.observer = observer;
     components.logger = logger;
     node.emplace(options, std::move(components), *runtime,
-                 node::Randomness{id.value, Incarnation{100 * disks + id.value}});
+                 node::Randomness{id.value, Incarnation{100 * disks + id.value}}, options);
   }
   /// Replaces the disk by an empty one. Call it after crash().
   void lose_disk() {
@@ -268,7 +268,7 @@ class Member {
   }
 
   const NodeId id;
-  NodeOptions options;
+  base::NodeSettings options;
   LocalNetwork network;
   std::shared_ptr<MemoryDisk> disk = std::make_shared<MemoryDisk>();
   std::uint64_t disks = 1;  ///< how many disks the node has had
@@ -287,8 +287,8 @@ class Member {
 
 class NodeWorld {
  public:
-  explicit NodeWorld(std::uint64_t voters, const std::function<void(NodeOptions&)>& adjust = {}) {
-    NodeOptions options;
+  explicit NodeWorld(std::uint64_t voters, const std::function<void(base::NodeSettings&)>& adjust = {}) {
+    base::NodeSettings options;
     options.cluster = ClusterId{7};
     options.bootstrap.emplace();
     for (std::uint64_t id = 1; id <= voters; ++id) options.bootstrap->voters.push_back({NodeId{id}, {}});
@@ -296,12 +296,12 @@ class NodeWorld {
     for (std::uint64_t id = 1; id <= voters; ++id) add(NodeId{id}, options);
   }
 
-  Member& add(NodeId id, const NodeOptions& options) {
+  Member& add(NodeId id, const base::NodeSettings& options) {
     return *members_.emplace(id, std::make_unique<Member>(id, options, network)).first->second;
   }
   /// Starts a node that does not know the cluster yet.
   Member& start_newcomer(std::uint64_t id) {
-    NodeOptions options = members_.begin()->second->options;
+    base::NodeSettings options = members_.begin()->second->options;
     options.bootstrap.reset();
     Member& member = add(NodeId{id}, options);
     create_and_start(member);

@@ -134,32 +134,4 @@ TEST_CASE("a repair asks a voter whose removal lies behind the damage, and count
   CHECK(std::holds_alternative<Repair::RebuildStorage>(actions.back()));
 }
 
-TEST_CASE("a repair gives way to a leader that has returned to a release without RPCs") {
-  const std::uint32_t version = GENERATE(kNotesClusterVersion - 1, kNotesClusterVersion);
-  const bool does_leader_answer = GENERATE(false, true);
-  Damage damage = damage_of_node_1();
-  damage.state.configurations.front().value.versions.cluster = version;
-  const NodeOptions options;
-  Repair::Self self;
-  self.versions.newest.cluster = kNewestClusterVersion;
-  REQUIRE(self.metadata.see({2}, {12}, std::vector<Start>{{1, 10}}));
-  Repair repair(options, self, damage, {});
-  std::vector<Repair::Action> actions;
-  repair.start({options, {}, actions}, false);
-
-  AppendEntries heartbeat;
-  heartbeat.term = {3};
-  Message answer = codec::pack(rpc::reply_to({}, {}, rpc::EntriesOffer{0, Holding::damaged, heartbeat.term, {}, {}}));
-  answer.route.from = {2};
-  const auto has_cut_after = [&](int timeouts) {
-    const Repair::Context context{options, TimePoint(timeouts * options.core.election_timeout), actions};
-    if (does_leader_answer) repair.on_message(context, answer);
-    repair.on_message(context, Message{answer.route, heartbeat});
-    return std::holds_alternative<Repair::RebuildStorage>(actions.back());
-  };
-  CHECK_FALSE(has_cut_after(10));
-  CHECK_FALSE(has_cut_after(14));
-  CHECK(has_cut_after(15) == (version < kNotesClusterVersion && !does_leader_answer));
-}
-
 }  // namespace libraft::protocol

@@ -59,6 +59,7 @@ struct RecordingEvents final : node::EventSink {
 };
 
 struct RecordingTransport final : Transport {
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
   [[nodiscard]] TransportLimits limits() const override { return {}; }
   std::error_code start(const Identity&, MessageSink&) override { return {}; }
   void set_peers(std::span<const Peer> now) override { peers.assign(now.begin(), now.end()); }

@@ -14,10 +14,10 @@ constexpr Duration kPatience = 10s;
 /// A bare majority has committed "paid", and only `holder` still has it. No node runs.
 struct LastCopy {
   LastCopy(std::uint64_t voters, bool is_shared)
-      : world(voters, [](NodeOptions& options) {
+      : world(voters, [](base::NodeSettings& options) {
           options.core.torn_write_patience = kPatience;
           options.core.trailing_entries = options.core.trailing_entries_for_followers_max = 0;
-          options.core.snapshot_chunk_bytes = 1;
+          options.snapshot_chunk_bytes = 1;
         }) {
     for (std::uint64_t id = 1; is_shared && id <= voters; ++id) use_shared_log(world[id]);
     holder = &world.start();
@@ -40,8 +40,8 @@ struct LastCopy {
 
   void use_shared_log(Member& member) {
     member.wrap_storage = [files = &world.disk(member)](const std::unique_ptr<Storage>&) {
-      const auto log = shared_log(
-          "/data", {.files = files, .segment_bytes = 1u << 20, .has_thread = false, .memo_keeps_suspicion = true});
+      const auto log = storage::shared::hosted_log(
+          "/data", {.files = files, .segment_bytes = 1u << 20, .memo_keeps_suspicion = true}, {.has_thread = false});
       static_cast<void>(log->open());  // the storage reports an error
       return log->storage(GroupId{});
     };

@@ -10,7 +10,6 @@ auto prefer(std::uint64_t id, Duration sleep_interval = {}) {
   return [=](NodeOptions& options) {
     options.preferred_leader = NodeId{id};
     options.sleep_interval = sleep_interval;
-    options.founds_with_newest_versions = true;
   };
 }
 

@@ -8,7 +8,6 @@ namespace {
 /// The voters 1, 2, 3 and so on get these priorities.
 auto with_priorities(const std::vector<std::uint32_t>& priorities, Duration sleep_interval = {}) {
   return [=](NodeOptions& options) {
-    options.founds_with_newest_versions = true;
     options.sleep_interval = sleep_interval;
     for (std::uint64_t id = 1; id <= priorities.size(); ++id) {
       options.bootstrap->attributes.push_back({{id}, priorities[id - 1]});
@@ -89,7 +88,7 @@ TEST_CASE("the attributes are part of the configuration, and survive snapshots, 
   CHECK(attributes_of(leader.status().configuration, {4}) == MemberAttributes{{4}, 1, ""});
 }
 
-TEST_CASE("an update of a member is refused on a follower, for a stranger, if it is too long, and in an old cluster") {
+TEST_CASE("an update of a member is refused on a follower, for a stranger, and if it is too long") {
   const bool holds = GENERATE(false, true);
   NodeWorld world(3, [holds](NodeOptions& options) { options.hold_versions = holds; });
   world.create_and_start_all();
@@ -97,10 +96,10 @@ TEST_CASE("an update of a member is refused on a follower, for a stranger, if it
   world.pass(1s);
   const std::string longest(MemberAttributes::kMetadataBytesMax, 'x');
   CHECK(update_on(world, world.follower_of(leader), {{1}, 2}) == errc::not_leader);
-  CHECK(update_on(world, leader, {{9}, 2}) == (holds ? errc::cluster_too_old : errc::invalid_argument));
-  CHECK(update_on(world, leader, {{1}, 2, longest + 'x'}) == (holds ? errc::cluster_too_old : errc::invalid_argument));
+  CHECK(update_on(world, leader, {{9}, 2}) == errc::invalid_argument);
+  CHECK(update_on(world, leader, {{1}, 2, longest + 'x'}) == errc::invalid_argument);
   CHECK(leader.status().configuration.attributes.empty());
-  CHECK(update_on(world, leader, {{1}, 1, longest}) == (holds ? errc::cluster_too_old : std::error_code()));
+  CHECK(update_on(world, leader, {{1}, 1, longest}) == std::error_code());
 }
 
 TEST_CASE("a deposed leader does not confirm an update, even one that would change nothing") {

@@ -185,9 +185,9 @@ TEST_CASE("a repair counts the answer of a voter whose own founding was never co
 }
 
 TEST_CASE("damaged snapshots are fetched from a peer without a leader") {
-  WalWorld world(3, [](NodeOptions& options) {
+  WalWorld world(3, [](base::NodeSettings& options) {
     keep_no_log(options);
-    options.core.snapshot_chunk_bytes = 4;
+    options.snapshot_chunk_bytes = 4;
   });
   world.start();
   world.write({"first", "second"});
@@ -265,9 +265,9 @@ TEST_CASE("a node whose snapshot is damaged asks the newest members, and not onl
 }
 
 TEST_CASE("a node repairs itself although its peers replace their snapshots all the time") {
-  WalWorld world(3, [](NodeOptions& options) {
+  WalWorld world(3, [](base::NodeSettings& options) {
     keep_no_log(options);
-    options.core.snapshot_chunk_bytes = 64;
+    options.snapshot_chunk_bytes = 64;
   });
   Member& leader = world.start();
   Member& damaged = world.follower_of(leader);
@@ -354,10 +354,10 @@ TEST_CASE("the scrub finds damage, and a running node repairs it from its own st
 }
 
 TEST_CASE("a leader never sends the end of a damaged snapshot, and replaces it") {
-  WalWorld world(3, [](NodeOptions& options) {
+  WalWorld world(3, [](base::NodeSettings& options) {
     keep_no_log(options);
     options.scrub_bytes_per_second = 0;
-    options.core.snapshot_chunk_bytes = 4;
+    options.snapshot_chunk_bytes = 4;
   });
   Member& leader = world.start();
   Member& late = world.follower_of(leader);
@@ -379,25 +379,8 @@ TEST_CASE("a leader never sends the end of a damaged snapshot, and replaces it")
   world.network.drop_if({});
 }
 
-TEST_CASE("before cluster version 4, a damaged node waits for a leader, which sends the entries again") {
-  WalWorld world(3, [](NodeOptions& options) { options.hold_versions = true; });
-  bool has_note = false;
-  world.network.drop_if([&](const Message& message) { return has_note = has_note || !message.note.empty(); });
-  world.start();
-  world.write({"first", "second", "third"});
-  world.stop_all();
-  world.flip(world[1], ".wal", "second");
-  world.create_and_start_all();
-  CHECK(world.all_reach(three_commands()));
-  CHECK_FALSE(has_note);
-  world.network.drop_if({});
-}
-
 TEST_CASE("a node under repair tells a leader of an older term about its own term (§3.3)") {
-  WalWorld world(3, [](NodeOptions& options) {
-    options.hold_versions = true;  // so only a leader can help
-    options.core.pre_vote = false;
-  });
+  WalWorld world(3, [](NodeOptions& options) { options.core.pre_vote = false; });
   Member& leader = world.start();
   Member& damaged = world.follower_of(leader);
   world.write({"first", "second", "third"});

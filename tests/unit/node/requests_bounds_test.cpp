@@ -58,7 +58,7 @@ TEST_CASE("queries that timed out count until the state machine has answered the
 }
 
 TEST_CASE("gauges show the length of each queue") {
-  NodeWorld world(1, [](NodeOptions& options) { options.write_bytes_max = 1; });
+  NodeWorld world(1, [](base::NodeSettings& options) { options.write_bytes_max = 1; });
   world.create_and_start_all();
   Member& node = world.elect();
   world.run();

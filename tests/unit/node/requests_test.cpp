@@ -36,13 +36,13 @@ TEST_CASE("a follower answers linearizable reads, with everything that was ackno
   CHECK(read->value >= proposal->value.index);
 }
 
-TEST_CASE("a follower without a leader refuses linearizable reads with not_leader") {
+TEST_CASE("a follower without a leader refuses linearizable reads with no_leader") {
   NodeWorld world(3);
   world.create_and_start(world[1]);
   world.run();
   const auto read = world[1].read_index();
   world.run();
-  CHECK(read->error == errc::not_leader);
+  CHECK(read->error == errc::no_leader);
 }
 
 TEST_CASE("any node answers a local query from its applied state") {
@@ -408,10 +408,10 @@ TEST_CASE("a restarted node starts from its newest snapshot") {
 }
 
 TEST_CASE("a follower behind the start of the log gets a snapshot in chunks, then entries") {
-  NodeWorld world(3, [](NodeOptions& options) {
+  NodeWorld world(3, [](base::NodeSettings& options) {
     options.core.trailing_entries = 0;
     options.core.snapshot_after_entries = 20;
-    options.core.snapshot_chunk_bytes = 16;
+    options.snapshot_chunk_bytes = 16;
   });
   world.create_and_start_all();
   Member& leader = world.elect();

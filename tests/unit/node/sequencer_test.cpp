@@ -16,7 +16,7 @@ std::string text_of(errc error) {
 
 /// Three nodes, and a client on a follower.
 struct OrderWorld : NodeWorld {
-  explicit OrderWorld(const std::function<void(NodeOptions&)>& adjust = {}) : NodeWorld(3, adjust) {
+  explicit OrderWorld(const std::function<void(base::NodeSettings&)>& adjust = {}) : NodeWorld(3, adjust) {
     for (const std::uint64_t id : {1u, 2u, 3u}) {
       filter((*this)[id], [this](const Message& message) {
         return !carries<rpc::Relayed>(message) && (!carries<rpc::Forwarded>(message) || losses-- <= 0);
@@ -151,14 +151,6 @@ TEST_CASE("a new ordered client works on a node that has missed the expiry of se
   world.client = world.home->node->sequencer(10s);
   world.submit({"a", "b"});
   CHECK(world.results() == Texts{"4", "5"});
-}
-
-TEST_CASE("an ordered client writes nothing that an older release could not read") {
-  OrderWorld world([](NodeOptions& options) { options.hold_versions = options.founds_with_newest_versions = true; });
-  const LogId last = world.home->status().log_last;
-  world.submit({"a"});
-  CHECK(world.results() == Texts{text_of(errc::cluster_too_old)});
-  CHECK(world.home->status().log_last == last);
 }
 
 TEST_CASE("ordered clients wait while the queues of their node are full, and each command takes one entry") {

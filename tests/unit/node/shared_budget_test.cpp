@@ -91,12 +91,11 @@ struct LaggingGroup {
 
   int chunks = 0;
   bool loses_chunks = false;
-  NodeWorld world{3, [](NodeOptions& options) {
+  NodeWorld world{3, [](base::NodeSettings& options) {
                     options.preferred_leader = NodeId{1};
                     options.sleep_interval = 60s;
-                    options.founds_with_newest_versions = true;
                     options.core.trailing_entries = options.core.trailing_entries_for_followers_max = 0;
-                    options.core.snapshot_chunk_bytes = 100;
+                    options.snapshot_chunk_bytes = 100;
                     options.core.snapshot_bytes_per_second_max = 100;
                   }};
   Member& leader = world[1];
@@ -133,7 +132,7 @@ TEST_CASE("a large request fits beside a stuck group, and one beyond the pool fi
 
 TEST_CASE("a node refuses commands and queries beyond its share, until earlier ones have ended") {
   const auto budget = small_budget();
-  NodeWorld world(1, [](NodeOptions& options) { options.founds_with_newest_versions = true; });
+  NodeWorld world(1);
   Member& node = world[1];
   world.create_and_start(node);
   node.node->share_budget(budget);

@@ -11,8 +11,8 @@ namespace {
 void use_shared_logs(WalWorld& world) {
   for (std::uint64_t id = 1; id <= 3; ++id) {
     world[id].wrap_storage = [files = &world.disk(world[id])](const std::unique_ptr<Storage>&) {
-      const auto log = shared_log(
-          "/data", {.files = files, .segment_bytes = 4096, .has_thread = false, .memo_keeps_suspicion = true});
+      const auto log = storage::shared::hosted_log(
+          "/data", {.files = files, .segment_bytes = 4096, .memo_keeps_suspicion = true}, {.has_thread = false});
       static_cast<void>(log->open());  // the storage reports an error
       return log->storage(GroupId{});
     };

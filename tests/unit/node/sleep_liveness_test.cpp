@@ -19,10 +19,9 @@ struct LongSleep {
     term = leader->status().term;
   }
 
-  NodeWorld world{3, [](NodeOptions& options) {
+  NodeWorld world{3, [](base::NodeSettings& options) {
                     options.sleep_interval = 1h;
-                    options.founds_with_newest_versions = true;
-                    options.core.in_flight_messages_max = 2;
+                    options.in_flight_messages_max = 2;
                   }};
   Member* leader = nullptr;
   Term term;

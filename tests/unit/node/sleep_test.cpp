@@ -23,7 +23,6 @@ struct Sleepers {
               [adjust](NodeOptions& options) {
                 if (adjust != nullptr) adjust(options);
                 options.sleep_interval = 60s;
-                options.founds_with_newest_versions = true;
               }),
         size(voters) {
     for (std::uint64_t id = 1; id <= size; ++id) {
@@ -72,6 +71,7 @@ struct Wire {
 class WireTransport final : public Transport {
  public:
   explicit WireTransport(Wire& wire) : wire_(wire) {}
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
   [[nodiscard]] TransportLimits limits() const override { return {}; }
   std::error_code start(const Identity& /*self*/, MessageSink& sink) override {
     wire_.sink = &sink;

@@ -17,6 +17,7 @@ namespace {
 
 /// Throws something that is not derived from std::exception.
 struct ThrowingStorage : Storage {
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
   Result<std::optional<RecoveredState>> open() override { return std::optional<RecoveredState>(); }
   std::error_code format(const Identity&, const Configuration&) override { return {}; }
   std::error_code write(const WriteBatch&) override { return {}; }
@@ -63,8 +64,8 @@ struct ReaderFixture : PartFixture {
     return chunks;
   }
 
-  static CoreOptions options() {
-    CoreOptions two_chunks;
+  static base::CoreSettings options() {
+    base::CoreSettings two_chunks;
     two_chunks.snapshot_chunks_in_flight_max = 2;
     return two_chunks;
   }

@@ -374,7 +374,7 @@ TEST_CASE("a proposed command and a state that look like those of a session stay
 }
 
 TEST_CASE("a submission that never left its node says why, and is certainly not done") {
-  SubmitWorld world(3, [](NodeOptions& options) { options.hold_versions = true; });
+  SubmitWorld world(3);
   world.create_and_start(world[1]);
   world.run();
   CHECK(world.await(world[1].submit("a")).error == errc::no_leader);
@@ -382,9 +382,6 @@ TEST_CASE("a submission that never left its node says why, and is certainly not 
   CHECK(world.await(world[1].submit("a", request_of("", 1))).error == errc::invalid_argument);
   CHECK(world.await(world[1].submit("a", request_of(std::string(257, 'x'), 1))).error == errc::invalid_argument);
   CHECK(world.await(world[1].submit(std::string(1u << 20, 'x'))).error == errc::command_too_large);
-  world.create_and_start(world[2]);
-  CHECK(world.await(world.elect().submit("a")).error == errc::cluster_too_old);
-  CHECK(world.forget_clients(world.elect()).error == errc::cluster_too_old);
   const auto open = world[1].submit("a");
   world.run();
   world[1].crash();
@@ -398,8 +395,8 @@ TEST_CASE("a submission that may be in a log has an unknown outcome") {
   CHECK(world.await(leader.submit("a")).error == errc::timeout);
 }
 
-TEST_CASE("a cluster that is founded with the newest versions takes submissions before its last member starts") {
-  SubmitWorld world(3, [](NodeOptions& options) { options.founds_with_newest_versions = true; });
+TEST_CASE("a new cluster takes submissions before its last member starts") {
+  SubmitWorld world(3);
   for (const std::uint64_t id : {1u, 2u}) world.create_and_start(world[id]);
   world.run();
   for (const std::uint64_t id : {1u, 2u}) CHECK(world.reply_to(world[id].submit("a")) == std::to_string(id));
@@ -411,7 +408,7 @@ TEST_CASE("a cluster that is founded with the newest versions takes submissions 
 TEST_CASE("new nodes join through a follower, and one that was removed stays out") {
   SubmitWorld world(3);
   Member& leader = world.begin();
-  NodeOptions options = leader.options;
+  base::NodeSettings options = leader.options;
   options.bootstrap.reset();
   options.join = Joining{{world.follower_of(leader).id, ""}, ""};
   for (const std::uint64_t id : {4u, 5u}) world.create_and_start(world.add({id}, options));
@@ -428,7 +425,7 @@ TEST_CASE("new nodes join through a follower, and one that was removed stays out
 TEST_CASE("a joiner that dies after its request does not keep the next one out") {
   SubmitWorld world(3);
   Member& leader = world.begin();
-  NodeOptions options = leader.options;
+  base::NodeSettings options = leader.options;
   options.bootstrap.reset();
   options.join = Joining{{leader.id, ""}, ""};
   Member& doomed = world.add({4}, options);

@@ -13,10 +13,11 @@
 namespace libraft::test {
 namespace {
 
-/// A transport that was written before there were versions.
+/// A transport that declares a version below the floor.
 class OldTransport final : public Transport {
  public:
   explicit OldTransport(std::unique_ptr<Transport> below) : below_(std::move(below)) {}
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return 8; }
   [[nodiscard]] TransportLimits limits() const override { return below_->limits(); }
   std::error_code start(const Identity& self, MessageSink& sink) override { return below_->start(self, sink); }
   void set_peers(std::span<const Peer> peers) override { below_->set_peers(peers); }
@@ -27,10 +28,10 @@ class OldTransport final : public Transport {
   std::unique_ptr<Transport> below_;
 };
 
-/// A storage that was written for cluster version 3.
-struct StorageOfVersion3 final : ForwardingStorage {
+template <std::uint32_t kVersion>
+struct DeclaringStorage final : ForwardingStorage {
   using ForwardingStorage::ForwardingStorage;
-  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return 3; }
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kVersion; }
 };
 
 void restart(NodeWorld& world, Member& member) {
@@ -63,7 +64,7 @@ TEST_CASE("one member holds both versions back, and they rise when it ends its h
   world.create_and_start_all();
   write(world, "a");
   world.pass(5s);
-  for (const std::uint64_t id : {1u, 2u, 3u}) CHECK(world[id].status().versions == Versions{2, 0});
+  for (const std::uint64_t id : {1u, 2u, 3u}) CHECK(world[id].status().versions == Versions{9, 0});
   CHECK(world[2].status().version_hold == "its settings say so");
   world[2].options.hold_versions = false;
   restart(world, world[2]);
@@ -73,29 +74,28 @@ TEST_CASE("one member holds both versions back, and they rise when it ends its h
   }
 }
 
-TEST_CASE("a transport or storage that declares no version keeps working, holds the cluster back, and says why") {
+TEST_CASE("a transport or storage that declares a version below the floor is refused at the start") {
   const std::string part = GENERATE("transport", "storage");
   NodeWorld world(3);
   if (part == "transport") {
     world[1].wrap_transport = [](auto below) { return std::make_unique<OldTransport>(std::move(below)); };
   } else {
-    world[1].wrap_storage = [](auto below) { return std::make_unique<ForwardingStorage>(std::move(below)); };
+    world[1].wrap_storage = [](auto below) { return std::make_unique<DeclaringStorage<8>>(std::move(below)); };
   }
   world.create_and_start_all();
+  CHECK(reason_of(world[1]).contains("its " + part + " declares only version 8"));
   write(world, "a");
-  world.pass(5s);
-  CHECK(world[1].machine->commands == std::vector<std::string>{"a"});
-  CHECK(world.elect().status().versions == Versions{2, 0});
-  CHECK(world[1].logger->count("back, because its " + part + " declares only version 2") == 1);
+  CHECK(world[1].machine->commands.empty());
 }
 
 TEST_CASE("a cluster rises as far as its oldest member allows, and further once that is upgraded") {
   NodeWorld world(3);
-  world[2].wrap_storage = [](auto below) { return std::make_unique<StorageOfVersion3>(std::move(below)); };
+  world[2].wrap_storage = [](auto below) { return std::make_unique<DeclaringStorage<9>>(std::move(below)); };
   world.create_and_start_all();
   write(world, "a");
   world.pass(5s);
-  for (const std::uint64_t id : {1u, 2u, 3u}) CHECK(world[id].status().versions == Versions{3, 0});
+  for (const std::uint64_t id : {1u, 2u, 3u}) CHECK(world[id].status().versions == Versions{9, 0});
+  CHECK(world[2].logger->count("back, because its storage declares only version 9") == 1);
   world[2].wrap_storage = nullptr;
   restart(world, world[2]);
   for (const std::uint64_t id : {1u, 2u, 3u}) CHECK(world[id].status().versions == Versions{kNewestClusterVersion, 0});

@@ -24,7 +24,7 @@ struct WalDisks {
 
 class WalWorld : private WalDisks, public NodeWorld {
  public:
-  explicit WalWorld(std::uint64_t voters, const std::function<void(NodeOptions&)>& adjust = {})
+  explicit WalWorld(std::uint64_t voters, const std::function<void(base::NodeSettings&)>& adjust = {})
       : NodeWorld(voters, adjust), voters_(voters) {
     for (std::uint64_t id = 1; id <= voters; ++id) {
       (*this)[id].wrap_storage = [files = &disk((*this)[id])](const std::unique_ptr<Storage>&) {

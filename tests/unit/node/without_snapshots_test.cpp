@@ -31,7 +31,7 @@ struct UnsavedList final : StateMachine {
 };
 
 struct UnsavedWorld : WalWorld {
-  explicit UnsavedWorld(std::uint64_t voters, const std::function<void(NodeOptions&)>& adjust = {})
+  explicit UnsavedWorld(std::uint64_t voters, const std::function<void(base::NodeSettings&)>& adjust = {})
       : WalWorld(voters, adjust) {
     for (std::uint64_t id = 1; id <= voters; ++id) {
       Member* const member = &(*this)[id];

@@ -22,7 +22,7 @@ void stamp_and_sleep(NodeOptions& options) {
 /// Node 1 leads at first, and all clocks are right.
 class Clocked {
  public:
-  Clocked(std::uint64_t voters, const std::function<void(NodeOptions&)>& adjust) : world(voters, adjust) {
+  Clocked(std::uint64_t voters, const std::function<void(base::NodeSettings&)>& adjust) : world(voters, adjust) {
     for (std::uint64_t id = 1; id <= voters; ++id) {
       filter(world[id], [this](const Message& message) { return passes(message); });
       start(id);
@@ -78,27 +78,6 @@ class Clocked {
 Duration lag_with(std::chrono::seconds error_of_leader) {
   return error_of_leader < 0s ? 2s : Duration(10ms);
 }
-
-/// Removes the questions from the messages of its node, so that the followers look like builds without profiles.
-class WithoutQuestions final : public Transport {
- public:
-  explicit WithoutQuestions(std::unique_ptr<Transport> inner) : inner_(std::move(inner)) {}
-
-  [[nodiscard]] TransportLimits limits() const override { return inner_->limits(); }
-  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
-  std::error_code start(const Identity& self, MessageSink& sink) override { return inner_->start(self, sink); }
-  void stop() noexcept override { inner_->stop(); }
-  void set_peers(std::span<const Peer> peers) override { inner_->set_peers(peers); }
-  void send(std::span<Message> messages) override {
-    for (Message& message : messages) {
-      if (carries<rpc::ProfileWanted>(message)) message.note = Bytes("\x7f");  // a kind that no build knows
-    }
-    inner_->send(messages);
-  }
-
- private:
-  std::unique_ptr<Transport> inner_;
-};
 
 }  // namespace
 
@@ -194,7 +173,6 @@ TEST_CASE("clocks take no message of their own, and without stamps a leader asks
   const auto count_in_sleep = [](bool stamps) {
     Clocked cluster(3, [stamps](NodeOptions& options) {
       options.stamps_commands = stamps;
-      options.founds_with_newest_versions = true;
       options.sleep_interval = 60s;
     });
     cluster.world.pass(90s);
@@ -247,58 +225,18 @@ TEST_CASE("a leader that learns no clock stamps nothing, and refuses a command a
   cluster.check_time();
 }
 
-TEST_CASE("commands do not wait for voters that have the cluster version, but cannot tell their clocks") {
-  NodeWorld world(3, stamp);
-  for (const std::uint64_t id : {1u, 2u, 3u}) {
-    world[id].wrap_transport = [](std::unique_ptr<Transport> inner) {
-      return std::make_unique<WithoutQuestions>(std::move(inner));
-    };
-  }
-  world.create_and_start_all();
-  Member& leader = world.elect();
-  world.pass(3s);
-  const std::uint64_t dropped = world.follower_of(leader).node->metrics().messages_dropped;
-  world.pass(10s);
-  const Future<Applied> result = leader.propose("a");
-  world.run();
-  REQUIRE(result->is_done());
-  CHECK(leader.machine->times.at("a") == leader.runtime->wall_time());
-  CHECK(world.follower_of(leader).node->metrics().messages_dropped == dropped);
-}
-
-TEST_CASE("no profile is asked for while a member holds the cluster version back") {
-  NodeWorld world(3, [](NodeOptions& options) { options.founds_with_newest_versions = true; });
-  world[3].options.hold_versions = true;
-  int questions = 0;
-  for (const std::uint64_t id : {1u, 2u, 3u}) {
-    filter(world[id], [&questions](const Message& message) {
-      questions += carries<rpc::ProfileWanted>(message) ? 1 : 0;
-      return true;
-    });
-  }
-  world.create_and_start_all();
-  world.pass(10s);
-  CHECK(questions == 0);
-  world[3].crash();
-  world[3].options.hold_versions = false;
-  world.create_and_start(world[3]);
-  world.pass(10s);
-  CHECK(questions > 0);
-  for (const std::uint64_t id : {1u, 2u, 3u}) world[id].crash();
-}
-
 TEST_CASE("a leader names each option in which a follower differs, until that follower restarts without it") {
-  Clocked cluster(3, [](NodeOptions& options) { options.founds_with_newest_versions = true; });
+  Clocked cluster(3);
   NodeWorld& world = cluster.world;
-  const auto restart = [&](const NodeOptions& options) {
+  const auto restart = [&](const base::NodeSettings& options) {
     world[3].crash();
     world[3].options = options;
     cluster.start(3);
     world.pass(8s);
   };
   CHECK(world[1].status().option_differences.empty());
-  const NodeOptions same = world[3].options;
-  NodeOptions other = same;
+  const base::NodeSettings same = world[3].options;
+  base::NodeSettings other = same;
   other.stamps_commands = true;
   other.core.pre_vote = other.core.check_quorum = false;
   other.core.command_bytes_max = 1000;

@@ -5,6 +5,10 @@ namespace libraft {
 
 std::string why_too_old(const MemberVersions& member, const Versions& cluster) {
   if (member.supports(cluster)) return {};
+  if (member.newest.cluster < kOldestClusterVersion) {
+    return "supports only version " + std::to_string(member.newest.cluster) +
+           ", as a release before 0.13.0 does. Stop all nodes of that release, and upgrade them together";
+  }
   const bool is_library = member.newest.cluster < cluster.cluster;
   const std::string kind = is_library ? "version " : "state machine version ";
   return "supports only " + kind + std::to_string(is_library ? member.newest.cluster : member.newest.state_machine) +

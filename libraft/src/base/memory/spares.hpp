@@ -38,15 +38,7 @@ class Spares {
     --wanted_;
     if (++returns_ % kUses == 0 && !vectors_.empty()) drop(vectors_[returns_ / kUses % vectors_.size()]);
     if (bytes_ + bytes_of(vector) > kBytesMax) return;
-#if defined(__cpp_exceptions)
-    try {
-      bytes_ += bytes_of(vectors_.emplace_back(std::move(vector)));
-    } catch (...) {
-      return;  // the caller frees the memory
-    }
-#else
     bytes_ += bytes_of(vectors_.emplace_back(std::move(vector)));
-#endif
   }
 
  private:

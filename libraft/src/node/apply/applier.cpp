@@ -150,7 +150,7 @@ void Applier::gather() {
     if (next != nullptr) {
       const Entries& run = next->runs.front();
       const Fill with{at_lane_.count + run.size(), at_lane_.bytes + charged_bytes(run)};
-      const bool is_too_much = with.count > options_.apply_entries_max || with.bytes > options_.apply_bytes_max;
+      const bool is_too_much = with.count > limits_.apply_entries_max || with.bytes > limits_.apply_bytes_max;
       if (at_lane_.count != 0 && is_too_much) return;
       at_lane_ = with;
       if (auto* last = tasks_.empty() ? nullptr : std::get_if<Apply>(&tasks_.back())) {

@@ -1,6 +1,7 @@
 // Applier: everything that touches the state machine, in order, on the apply lane.
 #pragma once
 
+#include "base/limits.hpp"
 #include "base/memory/queue.hpp"
 #include "base/runtime.hpp"
 #include "node/budget/shared_budget.hpp"
@@ -42,9 +43,9 @@ class Applier final : private Job {
   };
 
   /// `applied` is the last entry that the state machine holds, and `members` are in force there.
-  Applier(const NodeOptions& options, SessionMachine& machine, Storage& storage, Runtime& runtime, LogId applied,
+  Applier(const base::NodeSettings& options, SessionMachine& machine, Storage& storage, Runtime& runtime, LogId applied,
           Parts parts, const ConfigurationAt& members = {})
-      : options_(options.core),
+      : limits_(options),
         machine_(machine),
         storage_(storage),
         runtime_(runtime),
@@ -164,7 +165,7 @@ class Applier final : private Job {
   void report(Examine& task);
   void report(Probe& task) { lacks_snapshots_ = !task.has_snapshots; }
 
-  const CoreOptions& options_;
+  const base::Limits& limits_;
   SessionMachine& machine_;
   Storage& storage_;
   Runtime& runtime_;

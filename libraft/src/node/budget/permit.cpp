@@ -7,7 +7,7 @@ namespace libraft::node {
 bool Permit::acquire(const PermitPool::Request& request) {
   if (pool_ == nullptr) return true;
   if (!claim_) {
-    claim_ = base::with_retries([] { return std::make_unique<PermitPool::Claim>(); });
+    claim_ = std::make_unique<PermitPool::Claim>();
     claim_->request = request;
     claim_->on_changed = on_changed_;
     pool_->enter(*claim_);

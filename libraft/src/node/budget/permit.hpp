@@ -1,8 +1,6 @@
 // Permit: limits how many nodes of a host do one kind of work at the same time.
 #pragma once
 
-#include "base/memory/retry.hpp"
-
 #include <libraft/export.hpp>
 #include <libraft/types.hpp>
 
@@ -45,9 +43,6 @@ class LIBRAFT_EXPORT PermitPool {
  private:
   friend class Permit;
 
-  template <class Key, class Value>
-  using Map = std::map<Key, Value, std::less<>, base::RetryingAllocator<std::pair<const Key, Value>>>;
-
   /// A request from its beginning to its end. It changes only under the lock, between remove() and add().
   struct Claim {
     Request request;
@@ -57,7 +52,7 @@ class LIBRAFT_EXPORT PermitPool {
   };
   struct PeerQueue {
     std::size_t granted = 0;
-    Map<std::pair<bool, std::uint64_t>, Claim*> waiting;  ///< the urgent ones first
+    std::map<std::pair<bool, std::uint64_t>, Claim*> waiting;  ///< the urgent ones first
   };
 
   void enter(Claim& claim);
@@ -76,8 +71,8 @@ class LIBRAFT_EXPORT PermitPool {
   std::size_t urgent_waiting_ = 0;
   std::size_t preempted_ = 0;  // and not released yet
   std::uint64_t last_position_ = 0;
-  Map<NodeId, PeerQueue> peers_;
-  Map<std::uint64_t, Claim*> preemptible_;  // by position
+  std::map<NodeId, PeerQueue> peers_;
+  std::map<std::uint64_t, Claim*> preemptible_;  // by position
 };
 
 /// Is idle, waits or is held. One thread at a time uses it.

@@ -1,10 +1,8 @@
 #include "node/client/own_sessions.hpp"
 
-#include "base/memory/retry.hpp"
 #include "node/client/repeats.hpp"
 
 #include <chrono>
-#include <new>
 
 namespace libraft::node {
 namespace {
@@ -21,7 +19,7 @@ constexpr unsigned kFailuresMax = 6;
 void OwnSessions::note(Key key, Note note) {
   Lock lock(mutex_);
   if (const auto known = notes_.find(key); known != notes_.end()) erase(known);
-  base::with_retries([&] { notes_.emplace(key, note); });
+  notes_.emplace(key, note);
   closed_ += note.sequence == 0 ? 1u : 0u;
   bytes_ += note.bytes;
   if (closed_ >= protocol::Release::kItemsMax && note.failures == 0) return send(lock);
@@ -43,14 +41,11 @@ bool OwnSessions::is_worth_entry() const {
   return closed_ != 0 || bytes_ >= kReleasedBytesMin;
 }
 
-void OwnSessions::pause(Lock& lock) try {
+void OwnSessions::pause(Lock& lock) {
   if (std::exchange(is_pausing_, true)) return;
   lock.unlock();
   target.pause(kGathering, detail::make_completion<std::error_code, Applied>(
                                [self = shared_from_this()](std::error_code, const Applied&) { self->on_paused(); }));
-} catch (const std::bad_alloc&) {
-  lock.lock();
-  is_pausing_ = false;  // the next note tries again
 }
 
 void OwnSessions::on_paused() {
@@ -59,7 +54,7 @@ void OwnSessions::on_paused() {
   if (is_worth_entry()) send(lock);
 }
 
-void OwnSessions::send(Lock& lock) try {
+void OwnSessions::send(Lock& lock) {
   Notes all = std::exchange(notes_, {});
   closed_ = bytes_ = 0;
   lock.unlock();
@@ -75,8 +70,6 @@ void OwnSessions::send(Lock& lock) try {
     };
     target.release(protocol::bytes_of(release), detail::make_completion<std::error_code, Applied>(std::move(done)));
   }
-} catch (const std::bad_alloc&) {
-  return;  // as after too many failures
 }
 
 void OwnSessions::on_failed(const Notes& sent, std::error_code error) {

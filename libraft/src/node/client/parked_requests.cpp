@@ -1,7 +1,5 @@
 #include "node/client/parked_requests.hpp"
 
-#include "base/memory/retry.hpp"
-
 #include <algorithm>
 #include <utility>
 
@@ -35,7 +33,7 @@ void ParkedRequests::on_time(TimePoint now) {
 
 std::vector<Request> ParkedRequests::release() {
   std::vector<Request> requests;
-  base::with_retries([&] { requests.reserve(parked_.size()); });
+  requests.reserve(parked_.size());
   for (auto& [deadline, request] : parked_) requests.push_back(std::move(request));
   parked_.clear();
   return requests;

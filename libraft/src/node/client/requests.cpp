@@ -76,7 +76,7 @@ void Requests::take(SubmittedBatch batch) {
   if (paused_until_ && is_crowded()) return batch.on_appended(errc::overloaded);
   std::size_t bytes = clock_ ? batch.entries.size() * protocol::kTimeBytes : 0;
   for (const Bytes& entry : batch.entries) bytes += entry.size() + kEntryOverheadBytes;
-  // In a later term, the rise of the version may have been overwritten.
+  // In a later term, the sender has repeated the batch.
   group_for(status_.term, bytes).batches.push_back(std::move(batch));
 }
 
@@ -209,11 +209,9 @@ std::optional<Event> Requests::next_event() {
 
 std::optional<Event> Requests::next_proposals() {
   while (can_propose()) {
-    // The core refuses the proposals of a node that does not lead, or has not founded its cluster yet.
-    if (!clock_ || !is_leader() || status_.log_last == LogId{}) return propose();
-    if (!allows_time_) {
-      refuse_proposals(errc::cluster_too_old);
-    } else if (const std::optional<WallTime> time = clock_()) {
+    // The core refuses the proposals of a node that does not lead, or has not reached the floor yet.
+    if (!clock_ || !is_leader() || status_.awaits_floor) return propose();
+    if (const std::optional<WallTime> time = clock_()) {
       // The CommandClock corrects a stamp that goes back. But each correction takes memory, so a leader avoids them.
       stamp_ = std::max(stamp_, *time);
       awaits_time_ = false;
@@ -244,7 +242,7 @@ Propose Requests::propose() {
   event.only_in_term = group.only_in_term;
   event.commands.reserve(group.requests.size());
   for (ProposeRequest& request : group.requests) {
-    const bool is_ambiguous = has_envelopes_ && protocol::has_envelope(request.command.view());
+    const bool is_ambiguous = protocol::has_envelope(request.command.view());
     event.commands.push_back(is_ambiguous ? protocol::escaped(request.command) : std::move(request.command));
   }
   for (SubmittedBatch& batch : group.batches) {
@@ -265,8 +263,7 @@ void Requests::on_step(const Event& event, const Effects& effects, const CoreSta
   for (const ReadOutcome& outcome : effects.reads) {
     freshness_.on_outcome(outcome, status_.applied);
     if (outcome.error) {
-      const bool has_no_leader = options_.reports_no_leader && outcome.error == errc::not_leader;
-      pending_.on_read_refused(outcome.id, has_no_leader ? errc::no_leader : outcome.error);
+      pending_.on_read_refused(outcome.id, outcome.error == errc::not_leader ? errc::no_leader : outcome.error);
     } else {
       pending_.on_read_confirmed(outcome.id, outcome.index, status_.applied);
     }
@@ -317,12 +314,6 @@ void Requests::on_proposal_outcome(const ProposalOutcome& outcome) {
     pending_.add_unawaited({{outcome.first.index.value + outcome.count - 1}, id.term});
   }
   for (const SubmittedBatch& batch : std::exchange(submitted_, {})) batch.on_appended(outcome.error);
-}
-
-void Requests::on_members(const ConfigurationAt& newest, const ConfigurationAt& committed) {
-  has_envelopes_ = protocol::allows_envelopes(newest);
-  allows_time_ = has_envelopes_ && newest.value.versions.cluster >= kCommandTimeClusterVersion;
-  pending_.on_members(newest, committed);
 }
 
 void Requests::end_round() {

@@ -54,7 +54,7 @@ class Requests {
   void take(Request&& request);
   /// Takes a read that has a maximum age. `now` is Runtime::boot_time().
   void take_bounded(Request&& read, TimePoint now, Refresh refresh = Refresh::early);
-  /// Call it only while this node leads a cluster that allows envelopes.
+  /// Call it only while this node leads.
   void take(SubmittedBatch batch);
   [[nodiscard]] bool has_event() const;
   /// A turn begins: all requests that wait in the inbox were taken.
@@ -72,8 +72,6 @@ class Requests {
 
   /// Passes the outcomes of a step on to the requests. `event` led to the step.
   void on_step(const Event& event, const Effects& effects, const CoreStatus& before);
-  /// See PendingRequests::on_members().
-  void on_members(const ConfigurationAt& newest, const ConfigurationAt& committed);
   /// Call it at the end of each round: the newest snapshot may be one that requests wait for.
   void end_round();
 
@@ -140,8 +138,6 @@ class Requests {
   bool awaits_time_ = false;               // that is the reason of the pause
   std::vector<ProposeRequest> proposed_;   // given to the core, which answers in the same step
   std::vector<SubmittedBatch> submitted_;  // likewise
-  bool has_envelopes_ = false;             // the next entry may have one
-  bool allows_time_ = false;               // with a time
   std::optional<RequestId> read_group_;
   Freshness freshness_;
   std::list<TransferRequested> transfers_;

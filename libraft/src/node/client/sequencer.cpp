@@ -197,17 +197,12 @@ Duration Sequencer::pause_length() const {
 }
 
 void Sequencer::pause(Lock& lock) {
-  Completion<Applied> done(base::with_retries([this] { return new Attempt(shared_from_this(), kNumberOfPause); }));
+  Completion<Applied> done(new Attempt(shared_from_this(), kNumberOfPause));
   const Duration length = std::min(pause_length(), at(next_).deadline - target_.clock.now());
   ++pauses_;
   pause_ = Pause::running;
   lock.unlock();
-  try {
-    Completion<Applied> owned = std::move(done);
-    target_.pause(length, std::move(owned));
-  } catch (...) {
-    return lock.lock();  // the exception has ended the pause
-  }
+  target_.pause(length, std::move(done));
   lock.lock();
 }
 
@@ -248,35 +243,30 @@ bool Sequencer::is_turn_of(const Call& call) const {
 }
 
 void Sequencer::send(Lock& lock, Call& call, Duration timeout) {
-  Completion<Applied> done(base::with_retries([this] { return new Attempt(shared_from_this(), next_); }));
+  Completion<Applied> done(new Attempt(shared_from_this(), next_));
   const bool is_ready = call.read || call.since;
   const auto window = static_cast<std::uint32_t>(next_ - first_ + 1);
   call.state = is_ready ? Call::State::in_flight : Call::State::reading_commit;
   in_flight_bytes_ += call.data.size();
   if (is_ready) ++next_;
   lock.unlock();  // `call` stays in its place, and only its result changes it
-  try {
-    Completion<Applied> owned = std::move(done);
-    if (call.read) {
-      ReadOptions options = *call.read;
-      options.timeout = timeout;
-      target_.query(std::string(call.data.view()), options, std::move(owned));
-    } else if (call.since) {
-      if (number_ == 0) number_ = sessions_->open();
-      if (id_.empty()) id_ = sessions_->id_of(number_);
-      if (std::exchange(has_told_idle_, false)) sessions_->on_busy(OwnSessions::Kind::ordered, number_);
-      kept_bytes_ = 0;
-      SubmitOptions options;
-      options.timeout = timeout;
-      options.client = id_;
-      options.sequence = call.sequence;
-      options.since = *call.since;
-      target_.submit(call.data, std::move(options), window, std::move(owned));
-    } else {
-      target_.read_commit(timeout, std::move(owned));
-    }
-  } catch (...) {
-    return lock.lock();  // the exception has ended the attempt
+  if (call.read) {
+    ReadOptions options = *call.read;
+    options.timeout = timeout;
+    target_.query(std::string(call.data.view()), options, std::move(done));
+  } else if (call.since) {
+    if (number_ == 0) number_ = sessions_->open();
+    if (id_.empty()) id_ = sessions_->id_of(number_);
+    if (std::exchange(has_told_idle_, false)) sessions_->on_busy(OwnSessions::Kind::ordered, number_);
+    kept_bytes_ = 0;
+    SubmitOptions options;
+    options.timeout = timeout;
+    options.client = id_;
+    options.sequence = call.sequence;
+    options.since = *call.since;
+    target_.submit(call.data, std::move(options), window, std::move(done));
+  } else {
+    target_.read_commit(timeout, std::move(done));
   }
   lock.lock();
 }

@@ -4,7 +4,6 @@
 // way to the leader, because the SessionTable executes a command only after its predecessor. See decision 59.
 #pragma once
 
-#include "base/memory/retry.hpp"
 #include "base/runtime.hpp"
 #include "node/client/own_sessions.hpp"
 #include "node/request.hpp"
@@ -90,7 +89,7 @@ class LIBRAFT_EXPORT Sequencer : public std::enable_shared_from_this<Sequencer> 
 
   std::mutex mutex_;
   // By mutex_:
-  base::Retrying<std::deque, Call> calls_;
+  std::deque<Call> calls_;
   std::uint64_t first_ = 1;                 // the number of the oldest open call
   std::uint64_t next_ = 1;                  // no earlier call waits
   std::uint64_t overtaker_ = 0;             // this call waits until it is the oldest

@@ -9,13 +9,6 @@
 #include <utility>
 
 namespace libraft::node {
-namespace {
-
-bool is_founding(const CoreStatus& status) {
-  return status.role == Role::leader && status.log_last == LogId{};
-}
-
-}  // namespace
 
 ClientSubsystem::ClientSubsystem(const Services& node)
     : Subsystem(node),
@@ -83,11 +76,11 @@ void ClientSubsystem::on_step(Step& step) {
   if (status.lacks_space != step.before.lacks_space) {
     status.lacks_space ? requests_.pause(step.now + space_wait_max(node_.options)) : requests_.resume();
   }
-  // The core refuses proposals until it has founded the cluster. The deadline of one of them ends the pause.
-  if (is_founding(status) && (!is_founding(step.before) || step.effects.proposal)) requests_.pause(kNever);
-  if (is_founding(step.before) && !is_founding(status)) requests_.resume();
+  // The core refuses proposals until it has reached the floor. The deadline of one of them ends the pause.
+  if (status.awaits_floor && (!step.before.awaits_floor || step.effects.proposal)) requests_.pause(kNever);
+  if (step.before.awaits_floor && !status.awaits_floor) requests_.resume();
   requests_.on_step(step.event, step.effects, step.before);
-  requests_.on_members(node_.core.configuration(), node_.core.committed_configuration());
+  pending_.on_members(node_.core.configuration(), node_.core.committed_configuration());
 }
 
 void ClientSubsystem::on_action(protocol::Action& action) {

@@ -27,7 +27,7 @@ void Errands::add_errand(Errand errand) {
 
 void Errands::start() {
   if (current_ || waiting_.empty()) return;
-  base::with_retries([this] { current_.emplace(std::move(waiting_.front())); });
+  current_.emplace(std::move(waiting_.front()));
   waiting_.pop_front();
   current_->lane != nullptr ? current_->lane->write(*this) : runtime_.submit(lane_, *this);
 }
@@ -37,8 +37,8 @@ void Errands::attempt(const Part& part) noexcept {
   try {
     part();
   } catch (...) {
-    Failure failure{errc::io_error, base::exception_text("an exception was thrown while the storage was used: ")};
-    base::with_retries([&] { thrown_.emplace(std::move(failure)); });
+    thrown_.emplace(
+        Failure{errc::io_error, base::exception_text("an exception was thrown while the storage was used: ")});
   }
 }
 

@@ -1,7 +1,5 @@
 #include "node/lanes/storage_lane.hpp"
 
-#include "base/memory/retry.hpp"
-
 namespace libraft::node {
 
 void StorageLane::submit(Lane lane, Job& job) {
@@ -14,7 +12,7 @@ void StorageLane::wait_for_write() {
 }
 
 void StorageLane::add(Job& job, WriteJob* write) {
-  if (unused_.empty()) base::with_retries([&] { unused_.emplace_back(*this); });
+  if (unused_.empty()) unused_.emplace_back(*this);
   waiting_.splice(waiting_.end(), unused_, unused_.begin());
   waiting_.back().job = &job;
   waiting_.back().write = write;

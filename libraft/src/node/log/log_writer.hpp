@@ -1,6 +1,7 @@
 // LogWriter: carries out the writes of the core, one at a time. Batches that arrive meanwhile share the next sync.
 #pragma once
 
+#include "base/limits.hpp"
 #include "base/memory/boxed.hpp"
 #include "base/memory/queue.hpp"
 #include "base/runtime.hpp"
@@ -70,7 +71,7 @@ class LogWriter final : private WriteJob {
     StorageLane* lane = nullptr;  ///< without it, each write blocks
   };
 
-  LogWriter(const NodeOptions& options, Storage& storage, Runtime& runtime, const Parts& parts)
+  LogWriter(const base::NodeSettings& options, Storage& storage, Runtime& runtime, const Parts& parts)
       : options_(options), storage_(storage), runtime_(runtime), parts_(parts) {}
 
   /// Queues a write. `snapshot` is the finished snapshot that `batch.publish` names; null if the batch publishes none.
@@ -121,7 +122,7 @@ class LogWriter final : private WriteJob {
   void finish_write();
   void fail(std::error_code error, const std::string& detail);
 
-  const NodeOptions& options_;
+  const base::NodeSettings& options_;
   Storage& storage_;
   Runtime& runtime_;
   const Parts parts_;

@@ -32,7 +32,7 @@ bool is_answer(std::error_code error) {
 
 }  // namespace
 
-StorageReader::StorageReader(const CoreOptions& options, Storage& storage, Runtime& runtime, const Parts& parts)
+StorageReader::StorageReader(const base::CoreSettings& options, Storage& storage, Runtime& runtime, const Parts& parts)
     : chunks_max_(core::snapshot_parts_max(options)),
       chunk_bytes_(options.snapshot_chunk_bytes),
       storage_(storage),

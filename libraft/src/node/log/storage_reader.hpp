@@ -1,6 +1,7 @@
 // StorageReader: reads old log entries, and chunks of snapshots that a leader sends. It works beside the writes.
 #pragma once
 
+#include "base/limits.hpp"
 #include "base/memory/boxed.hpp"
 #include "base/runtime.hpp"
 #include "node/event_sink.hpp"
@@ -32,7 +33,7 @@ class StorageReader final : private Job {
     const CoreStatus& status;  ///< after the last step
   };
 
-  StorageReader(const CoreOptions& options, Storage& storage, Runtime& runtime, const Parts& parts);
+  StorageReader(const base::CoreSettings& options, Storage& storage, Runtime& runtime, const Parts& parts);
 
   /// Reads entries; the core gets them as LogRead.
   void read(const ReadLog& read);

@@ -14,8 +14,8 @@ class LogSubsystem : public Subsystem {
   explicit LogSubsystem(const Services& node)
       : Subsystem(node),
         writer_(node.options, node.storage, node.runtime, {node.events, node.sender, node.reporter, node.lane}),
-        reader_(node.options.core, node.storage, node.runtime, {node.events, node.sender, node.reporter, node.status}) {
-  }
+        reader_({node.options.core, node.options}, node.storage, node.runtime,
+                {node.events, node.sender, node.reporter, node.status}) {}
 
   void on_step(Step& step) {
     Effects& effects = step.effects;

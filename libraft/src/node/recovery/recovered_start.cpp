@@ -1,5 +1,6 @@
 #include "node/recovery/recovered_start.hpp"
 
+#include "base/limits.hpp"
 #include "node/state/saved_state.hpp"
 
 #include <libraft/codec.hpp>
@@ -17,9 +18,8 @@
 namespace libraft::node {
 namespace {
 
-/// The defaults of CoreOptions::apply_entries_max and apply_bytes_max.
-constexpr std::uint64_t kBumpEntriesMax = 512;
-constexpr std::size_t kBumpBytesMax = 4u << 20;
+constexpr std::uint64_t kBumpEntriesMax = base::Limits{}.apply_entries_max;
+constexpr std::size_t kBumpBytesMax = base::Limits{}.apply_bytes_max;
 
 /// Makes the batches as the Applier does: the entry that raises the version is one of its own.
 std::error_code apply_rest(LogIndex applied, const RecoveredState& state, Storage& storage, SessionMachine& machine,

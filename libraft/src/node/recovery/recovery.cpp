@@ -59,7 +59,7 @@ void Recovery::run() noexcept {
       salvage_storage();
     }
   } catch (...) {
-    base::with_retries([this, what = base::exception_text()] { fail_by_exception(what); });
+    fail_by_exception(base::exception_text());
   }
 }
 

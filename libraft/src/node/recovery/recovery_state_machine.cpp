@@ -189,7 +189,7 @@ std::error_code Recovery::recover_sessions(LogIndex upto) {
   constexpr std::size_t kReadBytes = 4u << 20;
   machine_.clear();
   const auto& configurations = recovered_.state.configurations;
-  if (configurations.empty() || !protocol::allows_envelopes(configurations.back())) return {};
+  if (configurations.empty() || !ReplayRules::allow_envelopes(configurations.back())) return {};
   if (snapshot_) {
     if (const auto loaded = machine_.load(*snapshot_); !loaded) return loaded.error();
   }

@@ -42,7 +42,8 @@ void RepairDriver::step(Function function, const Arguments&... arguments) {
   if (!actions.empty()) parts_.host.on_repair_step();
 }
 
-RepairDriver::RepairDriver(const NodeOptions& options, const Identity& identity, Repair::Self self, const Parts& parts)
+RepairDriver::RepairDriver(const base::NodeSettings& options, const Identity& identity, Repair::Self self,
+                           const Parts& parts)
     : options_(options),
       parts_(parts),
       repair_(options, std::move(self), parts.salvage.damage(),
@@ -51,7 +52,7 @@ RepairDriver::RepairDriver(const NodeOptions& options, const Identity& identity,
       sender_(parts.transport, identity, parts.reporter.metrics()),
       errands_(parts.runtime, Lane::storage, [this](const Failure& thrown) { fail(thrown.error, thrown.reason); }),
       supplier_(
-          options.core, errands_,
+          options, errands_,
           {[this](LogIndex first, LogIndex last, std::size_t bytes) { return parts_.salvage.read(first, last, bytes); },
            [this] { return parts_.salvage.snapshot(); },
            [this](const Routing& request, const rpc::Body& reply) { step(&Repair::on_supplied, request, reply); },

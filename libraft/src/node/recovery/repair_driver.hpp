@@ -42,7 +42,8 @@ class RepairDriver {
     BudgetLink* budget = nullptr;  ///< null outside a host
   };
 
-  RepairDriver(const NodeOptions& options, const Identity& identity, protocol::Repair::Self self, const Parts& parts);
+  RepairDriver(const base::NodeSettings& options, const Identity& identity, protocol::Repair::Self self,
+               const Parts& parts);
 
   /// Call it when the transport runs.
   void start();

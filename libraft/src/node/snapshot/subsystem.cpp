@@ -13,7 +13,7 @@ SnapshotSubsystem::SnapshotSubsystem(const Services& node)
     : Subsystem(node),
       snapshots_(node.storage, node.runtime, {node.events, node.reporter, node.machine.area(), node.pause}),
       reads_(node.runtime, Lane::reads, node.events),
-      supplier_(node.options.core, reads_,
+      supplier_(node.options, reads_,
                 {[&node](LogIndex first, LogIndex last, std::size_t bytes_max) {
                    return node.storage.read(first, last, bytes_max);
                  },

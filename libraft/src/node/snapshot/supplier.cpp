@@ -27,12 +27,13 @@ bool Supplier::is_busy() const {
 void Supplier::serve(const protocol::SupplyEntries& supply) {
   if (is_busy()) return parts_.answer(supply.route, Declined{});
   if (supply.range.first > supply.range.last) return parts_.answer(supply.route, supply.offer);
-  errands_.add([this, range = supply.range] { return parts_.read(range.first, range.last, options_.append_bytes_max); },
-               [this, supply](Result<std::vector<Entry>> entries) {
-                 const bool is_damaged = entries.error() == errc::corrupt_data;
-                 parts_.answer(supply.route, protocol::offer_after(supply, std::move(entries)));
-                 if (is_damaged) parts_.on_damage("an entry that a peer asked for is damaged");
-               });
+  errands_.add(
+      [this, range = supply.range] { return parts_.read(range.first, range.last, options_.core.append_bytes_max); },
+      [this, supply](Result<std::vector<Entry>> entries) {
+        const bool is_damaged = entries.error() == errc::corrupt_data;
+        parts_.answer(supply.route, protocol::offer_after(supply, std::move(entries)));
+        if (is_damaged) parts_.on_damage("an entry that a peer asked for is damaged");
+      });
 }
 
 void Supplier::serve(const Routing& route, const SnapshotWanted& wanted) {

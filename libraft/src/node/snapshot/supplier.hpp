@@ -1,6 +1,7 @@
 // Supplier: reads entries and snapshots for peers that repair their storage.
 #pragma once
 
+#include "base/limits.hpp"
 #include "node/lanes/errands.hpp"
 #include "node/snapshot/transfer_permits.hpp"
 #include "node/state/outgoing_snapshot.hpp"
@@ -29,8 +30,8 @@ class Supplier {
     BudgetLink* budget = nullptr;  ///< null outside a host
   };
 
-  Supplier(const CoreOptions& options, Errands& errands, Parts parts)
-      : options_(options), errands_(errands), parts_(std::move(parts)), permits_(parts_.budget, options) {}
+  Supplier(const base::NodeSettings& options, Errands& errands, Parts parts)
+      : options_(options), errands_(errands), parts_(std::move(parts)), permits_(parts_.budget, options.core) {}
 
   void serve(const protocol::SupplyEntries& supply);
   void serve(const Routing& route, const rpc::SnapshotWanted& wanted);
@@ -50,7 +51,7 @@ class Supplier {
   [[nodiscard]] bool is_busy() const;
   [[nodiscard]] Result<rpc::SnapshotPart> read_part(rpc::SnapshotWanted wanted);
 
-  const CoreOptions& options_;
+  const base::NodeSettings& options_;
   Errands& errands_;
   const Parts parts_;
   RepairPermits permits_;

@@ -1,6 +1,7 @@
 // SpaceRetry: decides when to repeat a restore, a start or a repair that has found no space, and logs the pause.
 #pragma once
 
+#include "base/limits.hpp"
 #include "node/reporter.hpp"
 #include "node/request.hpp"
 
@@ -18,7 +19,7 @@ namespace libraft::node {
 /// Protocol lane only.
 class SpaceRetry {
  public:
-  SpaceRetry(const NodeOptions& options, Reporter& reporter) : options_(options), reporter_(reporter) {}
+  SpaceRetry(const base::NodeSettings& options, Reporter& reporter) : options_(options), reporter_(reporter) {}
 
   /// A restore that began at `begun` has found no space. Returns a failure if NodeOptions::no_space_max is over.
   [[nodiscard]] std::optional<Failure> on_restore_without_space(TimePoint begun, TimePoint now) {
@@ -70,7 +71,7 @@ class SpaceRetry {
     return true;
   }
 
-  const NodeOptions& options_;
+  const base::NodeSettings& options_;
   Reporter& reporter_;
   Cause cause_ = Cause::none;
   std::optional<TimePoint> gives_up_at_;

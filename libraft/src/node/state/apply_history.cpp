@@ -1,6 +1,7 @@
 #include "node/state/apply_history.hpp"
 
 #include "node/state/command_clock.hpp"
+#include "node/state/replay_rules.hpp"
 #include "protocol/envelope.hpp"
 
 #include <algorithm>
@@ -11,7 +12,7 @@
 namespace libraft::node {
 
 ApplyHistory::Rules ApplyHistory::rules_of(const ConfigurationAt& members) {
-  return {members.at.index, protocol::allows_envelopes(members), members.value.versions.state_machine};
+  return {members.at.index, ReplayRules::allow_envelopes(members), members.value.versions.state_machine};
 }
 
 void ApplyHistory::begin_after(LogIndex last, const ConfigurationAt& members) {

@@ -28,7 +28,7 @@ class ReplyCache {
 
   /// It counts from the next reply on.
   void set_limit(std::size_t bytes_max) { bytes_max_ = bytes_max; }
-  /// The cluster has kReleaseClusterVersion. Before that, an idle caller cannot acknowledge its replies.
+  /// See ReplayRules::have_owners().
   void spare_awaited_replies() { spares_awaited_ = true; }
   [[nodiscard]] std::size_t limit() const { return bytes_max_; }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
@@ -52,7 +52,7 @@ class ReplyCache {
   [[nodiscard]] bool is_reused(const protocol::Envelope& envelope) const;
 
   void write(codec::Writer& out) const;
-  /// May follow write(), from kSessionMaintenanceClusterVersion on.
+  /// May follow write(); see ReplayRules::have_digests().
   void write_digests(codec::Writer& out) const;
   /// Reads the rest of `in` into an empty cache. `in` has `size` bytes in all, and gets the errors.
   void read(codec::Reader& in, std::size_t size);

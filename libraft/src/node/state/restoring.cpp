@@ -1,5 +1,6 @@
 #include "node/state/restoring.hpp"
 
+#include "base/limits.hpp"
 #include "node/state/checked_snapshot.hpp"
 #include "node/state/snapshot_trailer.hpp"
 
@@ -15,9 +16,8 @@
 namespace libraft::node {
 namespace {
 
-/// The defaults of CoreOptions::apply_entries_max and apply_bytes_max.
-constexpr std::uint64_t kReplayEntriesMax = 512;
-constexpr std::size_t kReplayBytesMax = 4u << 20;
+constexpr std::uint64_t kReplayEntriesMax = base::Limits{}.apply_entries_max;
+constexpr std::size_t kReplayBytesMax = base::Limits{}.apply_bytes_max;
 
 Restored restore_checked(SnapshotReader& snapshot, SessionMachine& machine, const StopFlag& stop) {
   CheckedSnapshot checked(snapshot, stop);

@@ -99,7 +99,7 @@ void SessionMachine::apply(ApplyBatch& batch) {
   auto entry = batch.begin();
   auto command = executed.begin();
   for (const auto& [envelope, verdict] : judged) {
-    if (has_owners(entry->id().index)) replies_.spare_awaited_replies();
+    if (rules_.have_owners(entry->id().index)) replies_.spare_awaited_replies();
     if (!released.empty() && released.begin()->first == entry->id().index)
       drop_replies(released.extract(released.begin()).mapped());
     if (verdict != Verdict::execute) {
@@ -110,7 +110,7 @@ void SessionMachine::apply(ApplyBatch& batch) {
       Applied result{entry->id().index, entry->id().term, {}};
       if (envelope.stamp.has_command()) result.reply = (command++)->take_reply();
       if (envelope.stamp.releases_sessions) drop_acknowledged(envelope);
-      replies_.add(envelope, result, digests_after_ && result.index > *digests_after_);
+      replies_.add(envelope, result, rules_.have_digests(result.index));
       if (envelope.stamp.origin == origin_) {
         if (settled_.empty()) settled_.reserve(judged.size());
         settled_.push_back({envelope.is_named(), envelope.stamp.ticket, {}, std::move(result)});
@@ -184,10 +184,7 @@ void SessionMachine::settle(const protocol::Envelope& envelope, Verdict verdict)
 
 void SessionMachine::on_members(const ConfigurationAt& members) {
   apply_history_.on_members(members);
-  if (!envelopes_after_ && protocol::allows_envelopes(members)) envelopes_after_ = members.at.index;
-  if (!digests_after_ && members.value.versions.cluster >= protocol::kSessionMaintenanceClusterVersion)
-    digests_after_ = members.at.index;
-  if (!owners_after_ && members.value.versions.cluster >= kReleaseClusterVersion) owners_after_ = members.at.index;
+  rules_.on_members(members);
 }
 
 std::unique_ptr<SnapshotTask> SessionMachine::begin_snapshot() {
@@ -197,7 +194,7 @@ std::unique_ptr<SnapshotTask> SessionMachine::begin_snapshot() {
 }
 
 std::unique_ptr<SnapshotTask> SessionMachine::with_sessions(std::unique_ptr<SnapshotTask> state) const {
-  if (!state || !envelopes_after_) return state;
+  if (!state || !rules_.have_envelopes()) return state;
   return with_trailer(std::move(state), encoded_sessions());
 }
 
@@ -208,8 +205,8 @@ std::string SessionMachine::encoded_sessions() const {
     if (clock_.has_begun()) clock_.write(out);
     table_.write(out);
     replies_.write(out);
-    if (digests_after_) replies_.write_digests(out);
-    if (digests_after_ && stores_apply_history_) apply_history_.write(out);
+    if (rules_.have_digests()) replies_.write_digests(out);
+    if (rules_.have_digests() && stores_apply_history_) apply_history_.write(out);
   }
   return trailer;
 }
@@ -231,9 +228,7 @@ void SessionMachine::clear() {
 }
 
 void SessionMachine::clear_sessions() {
-  envelopes_after_.reset();
-  digests_after_.reset();
-  owners_after_.reset();
+  rules_ = {};
   has_loaded_placeholder_ = false;
   clock_.clear();
   table_ = {};
@@ -245,7 +240,7 @@ Result<std::uint64_t> SessionMachine::load(SnapshotReader& snapshot) {
   clear_sessions();
   apply_history_.begin_after(snapshot.meta().last.index, snapshot.meta().configuration);
   on_members(snapshot.meta().configuration);
-  if (!envelopes_after_) return snapshot.meta().size;
+  if (!rules_.have_envelopes()) return snapshot.meta().size;
   const auto trailer = read_trailer(snapshot);
   if (!trailer) return trailer.error();
   has_loaded_placeholder_ = trailer->is_of_placeholder;
@@ -254,7 +249,7 @@ Result<std::uint64_t> SessionMachine::load(SnapshotReader& snapshot) {
   codec::Reader in(trailer->data, limits, nullptr);
   if (trailer->data.view().starts_with(CommandClock::kMark)) clock_.read(in);
   table_.read(in, trailer->data.view().substr(in.at()).starts_with(SessionOwners::kMark));
-  if (owners_after_) replies_.spare_awaited_replies();
+  if (rules_.have_owners()) replies_.spare_awaited_replies();
   replies_.read(in, trailer->data.size());
   charge_memory();
   if (in.at() < trailer->data.size()) apply_history_.read(in, snapshot.meta().last.index);

@@ -4,6 +4,7 @@
 #include "node/budget/session_share.hpp"
 #include "node/state/apply_history.hpp"
 #include "node/state/command_clock.hpp"
+#include "node/state/replay_rules.hpp"
 #include "node/state/reply_cache.hpp"
 #include "node/state/session_table.hpp"
 #include "node/state/transfer_area.hpp"
@@ -111,9 +112,8 @@ class SessionMachine final : public StateMachine {
 
  private:
   [[nodiscard]] bool is_enveloped(LogIndex index, std::string_view entry) const {
-    return protocol::has_envelope(entry) && envelopes_after_ && index > *envelopes_after_;
+    return protocol::has_envelope(entry) && rules_.have_envelopes(index);
   }
-  [[nodiscard]] bool has_owners(LogIndex at) const { return owners_after_ && at > *owners_after_; }
   [[nodiscard]] Verdict admit(const protocol::Envelope& envelope, LogIndex at) {
     return table_.admit(envelope, at, has_owners(at));
   }
@@ -122,7 +122,7 @@ class SessionMachine final : public StateMachine {
   void charge_memory() { share_.charge(table_.bytes() + replies_.bytes()); }
   void clear_sessions();
   [[nodiscard]] bool has_trailer() const {
-    return !table_.empty() || clock_.has_begun() || (stores_apply_history_ && digests_after_);
+    return !table_.empty() || clock_.has_begun() || (stores_apply_history_ && rules_.have_digests());
   }
   [[nodiscard]] std::string encoded_sessions() const;
   [[nodiscard]] std::unique_ptr<SnapshotTask> with_sessions(std::unique_ptr<SnapshotTask> state) const;
@@ -135,9 +135,7 @@ class SessionMachine final : public StateMachine {
   std::function<void(LogIndex)> on_silent_callers_;
   TimePoint looked_at_ = TimePoint::min();
   LogIndex applied_at_look_;
-  std::optional<LogIndex> envelopes_after_;  // the entry that raised the version
-  std::optional<LogIndex> digests_after_;    // likewise, to protocol::kSessionMaintenanceClusterVersion
-  std::optional<LogIndex> owners_after_;     // likewise, to kReleaseClusterVersion
+  ReplayRules rules_;
   SessionTable table_;
   ReplyCache replies_;
   CommandClock clock_;

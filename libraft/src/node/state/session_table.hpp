@@ -34,8 +34,7 @@ enum class Verdict : std::uint8_t {
 /// The sessions that the library has named are usually released long before they would expire.
 class SessionTable {
  public:
-  /// Judges the request of the entry `at`, and notes its execution. `has_owners` says that the entry lies behind the
-  /// rise to kReleaseClusterVersion.
+  /// Judges the request of the entry `at`, and notes its execution. For `has_owners`, see ReplayRules.
   [[nodiscard]] Verdict admit(const protocol::Envelope& envelope, LogIndex at, bool has_owners = false);
   [[nodiscard]] bool has_released() const { return !released_.empty(); }
   /// Returns the beginnings of the keys whose sessions were released since the last call.

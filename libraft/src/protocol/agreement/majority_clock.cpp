@@ -16,17 +16,12 @@ Micros since_boot(TimePoint boot) {
 }  // namespace
 
 void MajorityClock::note(NodeId member, WallTime shown, TimePoint boot, Duration round_trip) {
-  std::erase_if(readings_, [member](const Reading& each) { return each.member == member; });
+  forget(member);
   readings_.push_back({member, shown, boot, round_trip});
 }
 
-void MajorityClock::presume(NodeId member) {
-  std::erase_if(readings_, [member](const Reading& each) { return each.member == member; });
-  readings_.push_back({member, std::nullopt});
-}
-
 bool MajorityClock::forget(NodeId member) {
-  return std::erase_if(readings_, [member](const Reading& each) { return each.member == member && each.shown; }) != 0;
+  return std::erase_if(readings_, [member](const Reading& each) { return each.member == member; }) != 0;
 }
 
 void MajorityClock::adjust(const Configuration& members, const Clocks& clocks, Duration patience) {
@@ -49,7 +44,7 @@ std::optional<WallTime> MajorityClock::time(const Configuration& members, const 
   if (const auto range = limits(members, clocks)) running = std::clamp(running, range->lower, range->upper);
   // An estimate rests on the monotonic clock of this node alone. It counts only as far as some clock has confirmed it.
   WallTime latest = clocks.wall;
-  for (const Reading& reading : readings_) latest = std::max(latest, reading.shown.value_or(latest));
+  for (const Reading& reading : readings_) latest = std::max(latest, reading.shown);
   if (running - latest > std::chrono::floor<Micros>(lag_max)) return std::nullopt;
   return std::min(running, latest);
 }
@@ -72,8 +67,7 @@ std::optional<std::chrono::seconds> MajorityClock::error_of(NodeId member, const
 std::optional<WallTime> MajorityClock::estimate(NodeId member, const Clocks& clocks) const {
   if (member == self_) return clocks.wall;
   for (const Reading& reading : readings_) {
-    if (reading.member != member) continue;
-    return reading.shown ? *reading.shown + (since_boot(clocks.boot) - since_boot(reading.boot)) : clocks.wall;
+    if (reading.member == member) return reading.shown + (since_boot(clocks.boot) - since_boot(reading.boot));
   }
   return std::nullopt;
 }

@@ -34,8 +34,6 @@ class LIBRAFT_EXPORT MajorityClock {
 
   /// An answer of `member` with the time `shown` has arrived at `boot`.
   void note(NodeId member, WallTime shown, TimePoint boot, Duration round_trip);
-  /// Lets a member that cannot tell its time count with the clock of this node, until it does.
-  void presume(NodeId member);
   /// Drops what a member has shown. Returns false if there was nothing.
   bool forget(NodeId member);
   /// Moves the time within its limits. The time begins with the readings of a quorum. If these disagree, it waits up to
@@ -54,7 +52,7 @@ class LIBRAFT_EXPORT MajorityClock {
  private:
   struct Reading {
     NodeId member;
-    std::optional<WallTime> shown;  ///< nullopt if it is presumed
+    WallTime shown;
     TimePoint boot = {};
     Duration round_trip = {};
   };

@@ -1,7 +1,6 @@
 #include "protocol/agreement/profiles.hpp"
 
 #include "codec/rpc_codec.hpp"
-#include "core/announcement.hpp"
 #include "core/members.hpp"
 #include "core/queries.hpp"
 
@@ -31,8 +30,7 @@ std::optional<Kind> attached_to(const Message& message) {
 
 }  // namespace
 
-void Profiles::on_step(const Context& context, const Event& event, const CoreStatus& before, Effects& effects,
-                       const ReadClocks& read_clocks) {
+void Profiles::on_step(const Context& context, const Event& event, Effects& effects, const ReadClocks& read_clocks) {
   const auto* const received = effects.refused ? nullptr : std::get_if<MessageReceived>(&event);
   if (!context.leads()) {
     if (std::exchange(term_, {}) != Term{}) {
@@ -43,12 +41,12 @@ void Profiles::on_step(const Context& context, const Event& event, const CoreSta
       answer(context, received->message, effects, read_clocks);
     return;
   }
-  if (context.members().versions.cluster < kProfilesClusterVersion) return;
+  if (context.status.awaits_floor) return;
   bool has_news = follow(context) || std::holds_alternative<TimeAdvanced>(event);
   if (!has_questions_) return;
   if (received != nullptr && take_reply(context, received->message, read_clocks)) has_news = true;
   if (has_news && context.options.stamps_commands) compare_clocks(context, read_clocks());
-  if (!effects.messages.empty()) ask_followers(context, before.log_last.index, effects, read_clocks);
+  if (!effects.messages.empty()) ask_followers(context, effects, read_clocks);
 }
 
 // On a follower.
@@ -106,7 +104,7 @@ bool Profiles::follow(const Context& context) {
 void Profiles::on_rpc(const Context& context, const rpc::Rpc& rpc) {
   Link* const link = std::holds_alternative<rpc::Handshake>(rpc.body) ? find(rpc.route.from) : nullptr;
   if (link == nullptr) return;
-  link->has_answered = link->cannot_answer = false;
+  link->has_answered = false;
   link->pause_doublings = 0;
   link->ask_at = TimePoint::min();
   link->first_asked = kNever;
@@ -118,18 +116,11 @@ bool Profiles::take_reply(const Context& context, const Message& message, const 
   const auto* const reply = std::get_if<AppendEntriesReply>(&message.body);
   Link* const link = reply != nullptr && reply->term == term_ ? find(message.route.from) : nullptr;
   if (link == nullptr) return false;
-  link->is_heard = core::announcement_in(*reply).newest.cluster >= kProfilesClusterVersion;
-  if (auto profile = attached_to<rpc::Profile>(message)) {
-    take_profile(context, *link, *std::move(profile), read_clocks().boot);
-  } else if (reply->accepted && link->asked_after && reply->match > *link->asked_after && !link->has_answered) {
-    // The first builds with this cluster version have no profiles. Commands must not wait for them.
-    link->cannot_answer = true;
-    clock_.presume(link->peer);
-  } else {
-    return false;
-  }
-  const auto is_open = [](const Link& each) { return !each.has_answered && !each.cannot_answer; };
-  has_questions_ = context.options.stamps_commands || std::any_of(links_.begin(), links_.end(), is_open);
+  link->is_heard = true;
+  auto profile = attached_to<rpc::Profile>(message);
+  if (!profile) return false;
+  take_profile(context, *link, *std::move(profile), read_clocks().boot);
+  has_questions_ = context.options.stamps_commands || !std::ranges::all_of(links_, &Link::has_answered);
   return true;
 }
 
@@ -141,7 +132,6 @@ void Profiles::take_profile(const Context& context, Link& link, rpc::Profile pro
   }
   if (profile.asked_at < link.first_asked) return;
   link.has_answered = true;
-  link.cannot_answer = false;
   link.pause_doublings = 0;
   if (profile.options == shared_values(context.options, around_)) profile.options = std::vector<std::uint64_t>();
   if (link.options == profile.options) return;
@@ -161,8 +151,7 @@ void Profiles::compare_clocks(const Context& context, const Clocks& clocks) {
     set_clock_error(context, *error);
 }
 
-void Profiles::ask_followers(const Context& context, LogIndex sent_upto, Effects& effects,
-                             const ReadClocks& read_clocks) {
+void Profiles::ask_followers(const Context& context, Effects& effects, const ReadClocks& read_clocks) {
   const Configuration& members = context.members();
   const bool stamps = context.options.stamps_commands;
   const bool lacks_time = stamps && !stamp(context.options, members, read_clocks());
@@ -170,17 +159,11 @@ void Profiles::ask_followers(const Context& context, LogIndex sent_upto, Effects
   for (Outgoing& append : effects.messages) {
     const NodeId peer = append.message.route.to;
     Link* const link = std::holds_alternative<AppendEntries>(append.message.body) ? find(peer) : nullptr;
-    if (link == nullptr || link->cannot_answer) continue;
-    // A new member of the first release cannot read a note, and could not be told that it is too old. Voters can.
+    if (link == nullptr) continue;
     const bool is_urgent = lacks_time && (core::find(members.voters, peer) != nullptr ||
                                           core::find(members.outgoing_voters, peer) != nullptr);
     const bool is_due = (stamps || !link->has_answered) && link->is_heard && context.now >= link->ask_at;
-    if (is_urgent || (is_due && awaits_replies)) {
-      if (!link->asked_after) link->asked_after = sent_upto;
-      ask(context, *link, append.message, read_clocks());
-    } else {
-      link->asked_after.reset();
-    }
+    if (is_urgent || (is_due && awaits_replies)) ask(context, *link, append.message, read_clocks());
   }
 }
 
@@ -210,9 +193,7 @@ Profiles::Link* Profiles::find(NodeId peer) {
 
 std::optional<WallTime> Profiles::stamp(const NodeOptions& options, const Configuration& members,
                                         const Clocks& clocks) const {
-  const std::optional<WallTime> time = members.versions.cluster < kProfilesClusterVersion
-                                           ? std::optional(clocks.wall)
-                                           : clock_.time(members, clocks, delay_max(options));
+  const std::optional<WallTime> time = clock_.time(members, clocks, delay_max(options));
   return time ? std::optional(std::max(*time, clocks.commands)) : std::nullopt;
 }
 

@@ -17,9 +17,6 @@
 
 namespace libraft::protocol {
 
-/// From this cluster version on, a leader asks for profiles.
-inline constexpr std::uint32_t kProfilesClusterVersion = 9;
-
 /// An input that few steps need, so it is fetched on demand.
 using ReadClocks = std::function<Clocks()>;
 
@@ -29,8 +26,7 @@ class Profiles {
   Profiles(NodeId self, const Surroundings& around) : around_(around), clock_(self) {}
 
   /// The core has handled `event`. Attaches questions and answers to the messages in `effects`.
-  void on_step(const Context& context, const Event& event, const CoreStatus& before, Effects& effects,
-               const ReadClocks& read_clocks);
+  void on_step(const Context& context, const Event& event, Effects& effects, const ReadClocks& read_clocks);
   void on_rpc(const Context& context, const rpc::Rpc& rpc);
 
   /// Returns the stamp for commands that this leader appends now, or nullopt if they must wait for answers.
@@ -45,17 +41,15 @@ class Profiles {
  private:
   struct Link {
     NodeId peer;
-    bool is_heard = false;       ///< since the last question, and with a version that reads it
-    bool has_answered = false;   ///< in its present life
-    bool cannot_answer = false;  ///< it has the cluster version, but ignores the question
+    bool is_heard = false;      ///< since the last question
+    bool has_answered = false;  ///< in its present life
     bool is_clock_off = false;
     std::uint8_t pause_doublings = 0;
     TimePoint ask_at = TimePoint::min();
     // These two are on Clocks::boot.
     TimePoint first_asked = kNever;  ///< in its present life
     TimePoint unanswered_since = kNever;
-    std::optional<LogIndex> asked_after = {};  ///< each append with a later entry has had the question
-    std::vector<std::uint64_t> options = {};   ///< empty unless they differ
+    std::vector<std::uint64_t> options = {};  ///< empty unless they differ
   };
 
   void answer(const Context& context, const Message& request, Effects& effects, const ReadClocks& read_clocks);
@@ -65,7 +59,7 @@ class Profiles {
   bool take_reply(const Context& context, const Message& message, const ReadClocks& read_clocks);
   void take_profile(const Context& context, Link& link, rpc::Profile profile, TimePoint boot);
   void compare_clocks(const Context& context, const Clocks& clocks);
-  void ask_followers(const Context& context, LogIndex sent_upto, Effects& effects, const ReadClocks& read_clocks);
+  void ask_followers(const Context& context, Effects& effects, const ReadClocks& read_clocks);
   void ask(const Context& context, Link& link, Message& append, const Clocks& clocks);
   void set_clock_error(const Context& context, std::chrono::seconds error);
   [[nodiscard]] Link* find(NodeId peer);

@@ -25,7 +25,6 @@ struct LogAnnouncer {
     std::vector<Message> messages;
     if (now < next_at) return messages;
     next_at = now + options.election_timeout;
-    // Earlier releases answer it. A repair ignores that, because its rounds begin with a random number.
     const rpc::EntriesWanted announcement{0, last, {LogIndex{core::kNumberMax}, LogIndex{}}};
     for (const NodeId id : members) {
       if (id != self) messages.push_back(codec::pack(rpc::request_to(id, founder, announcement)));

@@ -15,7 +15,8 @@ namespace {
 constexpr int kRepairWarningAfter = 3;
 constexpr int kTransferSilenceMax = 5;
 constexpr int kTransferRetryAfter = 2;
-constexpr int kLeaderSilenceMax = 5;
+/// The node holds the entries that it fetches in memory. If it needs more, it waits until a leader sends them.
+constexpr std::size_t kFetchedBytesMax = 256u << 20;
 
 /// The answers of one round are not simultaneous. If a second one agrees, no leader with the entry ran in between.
 constexpr unsigned kMinorityRounds = 2;
@@ -49,7 +50,6 @@ void Repair::on_state_saved(const Context& context, const SnapshotMeta& meta) {
 
 void Repair::advance(const Context& context) {
   transfer_.reset();
-  leader_silent_since_ = kNever;
   minority_rounds_ = 0;
   pause_ = context.options.core.heartbeat_interval;
   plan_.missing() ? ask(context) : rebuild(context, plan_.stored().loss);
@@ -69,8 +69,7 @@ void Repair::on_message(const Context& context, const Message& message) {
   if (append != nullptr && !core::is_of_other_cluster(message.route, self_.metadata.founder)) {
     on_leader(context, message.route, *append);
   }
-  const bool reads_rpcs = self_.versions.newest.cluster >= kNotesClusterVersion;
-  for (const rpc::Rpc& rpc : codec::unpack(message, reads_rpcs).rpcs) on_rpc(context, rpc);
+  for (const rpc::Rpc& rpc : codec::unpack(message).rpcs) on_rpc(context, rpc);
 }
 
 void Repair::on_rpc(const Context& context, const rpc::Rpc& rpc) {
@@ -143,12 +142,7 @@ void Repair::on_leader(const Context& context, const Routing& route, const Appen
     context.actions.emplace_back(Message{rpc::reply_to(route, self_.metadata.founder, {}).route, refusal});
     return;
   }
-  if (can_ask(context.options) && core::is_member(peers(context.options), route.from)) {
-    if (peers(context.options).versions.cluster >= kNotesClusterVersion) return;
-    // Only a handshake speaks for RPCs. Below that version, its sender may have returned to a release without them.
-    leader_silent_since_ = std::min(leader_silent_since_, context.now);
-    if (context.now - leader_silent_since_ < kLeaderSilenceMax * context.options.core.election_timeout) return;
-  }
+  if (can_ask() && core::is_member(peers(context.options), route.from)) return;
   context.actions.emplace_back(Mark::repair_left_to_leader);
   report(context, LogLevel::warning,
          fmt::format("cutting the log before {}; the leader, node {}, sends the rest again", missing_text(),
@@ -158,14 +152,8 @@ void Repair::on_leader(const Context& context, const Routing& route, const Appen
 
 // Rounds of requests for entries.
 
-bool Repair::has_rpcs(const NodeOptions& options) const {
-  // If the versions were in a damaged snapshot, an earlier handshake shows that the cluster has RPCs.
-  const bool has_cluster = peers(options).versions.cluster >= kNotesClusterVersion || !self_.metadata.seen.empty();
-  return has_cluster && self_.versions.newest.cluster >= kNotesClusterVersion;
-}
-
-bool Repair::can_ask(const NodeOptions& options) const {
-  return has_rpcs(options) && plan_.fetched_bytes() < options.repair_bytes_max;
+bool Repair::can_ask() const {
+  return plan_.fetched_bytes() < kFetchedBytesMax;
 }
 
 /// If a damaged snapshot had the newest members, the metadata know them. The first members are the last resort.
@@ -185,8 +173,7 @@ Configuration Repair::sources(const NodeOptions& options) const {
 }
 
 LogAnnouncer Repair::announcer(const NodeOptions& options) const {
-  return {plan_.stored().identity.node, self_.metadata.founder, plan_.stored().last,
-          has_rpcs(options) ? core::members(peers(options)) : std::vector<NodeId>{}};
+  return {plan_.stored().identity.node, self_.metadata.founder, plan_.stored().last, core::members(peers(options))};
 }
 
 void Repair::ask(const Context& context) {
@@ -194,7 +181,7 @@ void Repair::ask(const Context& context) {
   starts_.clear();
   offered_.reset();
   next_round_at_ = context.now + pause_;
-  if (!can_ask(context.options)) return;
+  if (!can_ask()) return;
   rpc::EntriesWanted wanted = *plan_.missing();
   wanted.round = ++round_;
   for (const NodeId peer : core::members(sources(context.options))) {
@@ -208,7 +195,6 @@ void Repair::take(const Context& context, const Routing& route, const rpc::Entri
   // Large entries on a slow link outlast their round. Only an answer without entries can be outdated.
   const bool is_of_this_repair = offer.round - self_.random <= round_ - self_.random;
   const bool is_current = offer.round == round_;
-  if (is_of_this_repair && offer.leads_in != Term{}) leader_silent_since_ = kNever;
   if (transfer_ || !is_of_this_repair) return;
   if (self_.metadata.founder != Incarnation{} && route.founder != self_.metadata.founder) {
     // The sender has nothing of this cluster, and its ids may mean other entries.
@@ -330,7 +316,7 @@ std::string Repair::situation(const NodeOptions& options) const {
   const std::string found = "the storage is damaged" + (description_.empty() ? "" : " (" + description_ + ")");
   if (!plan_.missing()) return found + ". The node rebuilds it";
   return fmt::format("{}. The node needs an intact copy of {}, and waits for {} that has one", found, missing_text(),
-                     can_ask(options) ? "a peer" : "a leader");
+                     can_ask() ? "a peer" : "a leader");
 }
 
 }  // namespace libraft::protocol

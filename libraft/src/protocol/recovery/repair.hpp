@@ -110,8 +110,7 @@ class Repair {
   void request(const Context& context, NodeId peer, rpc::Body body) const;
   void reply(const Context& context, const Routing& route, rpc::Body body) const;
   [[nodiscard]] rpc::Handshake handshake_for(NodeId peer) const;
-  [[nodiscard]] bool has_rpcs(const NodeOptions& options) const;
-  [[nodiscard]] bool can_ask(const NodeOptions& options) const;
+  [[nodiscard]] bool can_ask() const;
   [[nodiscard]] std::string missing_text() const;
 
   Self self_;
@@ -132,7 +131,6 @@ class Repair {
   std::optional<Transfer> transfer_;
   TimePoint transfer_retry_at_;
   TimePoint warn_at_ = kNever;
-  TimePoint leader_silent_since_ = kNever;  // the first heartbeat since its last answer, if it may lack RPCs
 };
 
 }  // namespace libraft::protocol

@@ -47,7 +47,6 @@ void RestoreCheck::on_time(const Context& context) {
     return context.now >= end_at_ || core::is_member(context.members(), peer.id);
   };
   if (std::erase_if(asked_, is_over) != 0) context.out.actions.emplace_back(PeersChanged{});
-  if (context.members().versions.cluster < kNotesClusterVersion) return;
   for (const Peer& peer : asked_) context.request(peer.id, rpc::Handshake{});
 }
 
