@@ -7,7 +7,6 @@
 #include <array>
 #include <cstddef>
 #include <mutex>
-#include <new>
 #include <vector>
 
 namespace libraft::platform {
@@ -53,7 +52,7 @@ unsigned fork_count() {
   return inheritance().forks;
 }
 
-void close_in_forks(int descriptor) try {
+void close_in_forks(int descriptor) {
   struct stat now {};
   if (::fstat(descriptor, &now) != 0) return;
   Inheritance& state = inheritance();
@@ -61,8 +60,6 @@ void close_in_forks(int descriptor) try {
   const std::lock_guard lock(state.mutex);
   if (state.kept.size() <= at) state.kept.resize(at + 1);
   state.kept[at] = {now.st_dev, now.st_ino};
-} catch (const std::bad_alloc&) {
-  return;
 }
 
 }  // namespace libraft::platform
