@@ -4,9 +4,9 @@
 
 #include <libraft/http/json.hpp>
 
-using libraft::readable::base64_decode;
-using libraft::readable::base64_encode;
-using libraft::readable::json::is_valid_utf8;
+using libraft::http::base64_decode;
+using libraft::http::base64_encode;
+using libraft::http::json::is_valid_utf8;
 
 TEST_CASE("base64 encodes and decodes the test vectors of RFC 4648") {
   const std::pair<const char*, const char*> vectors[] = {{"", ""},

@@ -6,7 +6,7 @@
 #include <chrono>
 #include <string>
 
-namespace libraft::readable::test {
+namespace libraft::http::test {
 namespace {
 
 constexpr std::string_view kChunkedHead = "PUT /set HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: Chunked\r\n\r\n";
@@ -87,4 +87,4 @@ TEST_CASE("HttpServer without TLS refuses a handshake at once") {
   EchoServer().refused(400, "\x16\x03\x01");
 }
 
-}  // namespace libraft::readable::test
+}  // namespace libraft::http::test

@@ -1,6 +1,7 @@
 // An HttpServer that echoes requests.
 #pragma once
 
+#include "http/connection_limits.hpp"
 #include "support/catch.hpp"
 #include "support/raw_client.hpp"
 
@@ -9,6 +10,7 @@
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
+#include <memory>
 #include <mutex>
 #include <stdexcept>
 #include <string>
@@ -16,14 +18,21 @@
 #include <thread>
 #include <utility>
 
-namespace libraft::readable::test {
+namespace libraft::http::test {
 
 inline constexpr std::size_t kBodyMax = 100'000;
+
+inline std::shared_ptr<const ConnectionLimits> limits(const ConnectionLimits& changed) {
+  return std::make_shared<ConnectionLimits>(changed);
+}
+
+// On a busy machine, a request may come late.
+inline constexpr std::chrono::milliseconds kLenientCrowd = ConnectionLimits().idle_timeout;
 
 inline HttpServerOptions quick_options() {
   HttpServerOptions options;
   options.body_bytes_max = kBodyMax;
-  options.crowd_idle_timeout = options.idle_timeout;  // on a busy machine, a request may come late
+  options.limits = limits({.crowd_idle_timeout = kLenientCrowd});
   return options;
 }
 
@@ -107,4 +116,4 @@ inline std::string put(std::string_view body, std::string_view headers = {}) {
          "\r\n\r\n" + std::string(body);
 }
 
-}  // namespace libraft::readable::test
+}  // namespace libraft::http::test

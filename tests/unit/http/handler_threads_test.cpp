@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-namespace libraft::readable::test {
+namespace libraft::http::test {
 namespace {
 
 struct FewThreads {
@@ -63,4 +63,4 @@ TEST_CASE_METHOD(FewThreads, "a blocking handler is refused while it gets no thr
   CHECK(statuses.front().get() == 200);
 }
 
-}  // namespace libraft::readable::test
+}  // namespace libraft::http::test

@@ -9,8 +9,8 @@
 
 namespace {
 
-using libraft::readable::HttpHead;
-using libraft::readable::read_head;
+using libraft::http::HttpHead;
+using libraft::http::read_head;
 using namespace std::string_literals;
 
 // A request with additional header lines.

@@ -8,10 +8,10 @@
 
 namespace {
 
-using libraft::readable::test::EchoServer;
-using libraft::readable::test::put;
-using libraft::readable::test::RawClient;
-using libraft::readable::test::RawReply;
+using libraft::http::test::EchoServer;
+using libraft::http::test::put;
+using libraft::http::test::RawClient;
+using libraft::http::test::RawReply;
 using namespace std::string_literals;
 
 // A body that looks like a request. A server that misses the length would serve it.

@@ -14,15 +14,15 @@
 
 namespace {
 
-using namespace libraft::readable;
+using namespace libraft::http;
 using namespace std::string_literals;
-using libraft::readable::test::EchoServer;
-using libraft::readable::test::Gate;
-using libraft::readable::test::kBodyMax;
-using libraft::readable::test::put;
-using libraft::readable::test::quick_options;
-using libraft::readable::test::RawClient;
-using libraft::readable::test::RawReply;
+using libraft::http::test::EchoServer;
+using libraft::http::test::Gate;
+using libraft::http::test::kBodyMax;
+using libraft::http::test::put;
+using libraft::http::test::quick_options;
+using libraft::http::test::RawClient;
+using libraft::http::test::RawReply;
 
 TEST_CASE("HttpServer limits the size of the headers") {
   EchoServer echo;
@@ -44,7 +44,7 @@ TEST_CASE("HttpServer limits the size of the headers") {
 
 TEST_CASE("HttpServer closes idle connections") {
   HttpServerOptions options = quick_options();
-  options.idle_timeout = std::chrono::milliseconds(50);
+  options.limits = limits({.idle_timeout = std::chrono::milliseconds(50)});
   EchoServer echo(options);
   RawClient idle(echo.server.port());
   CHECK(idle.is_ended());
@@ -53,8 +53,7 @@ TEST_CASE("HttpServer closes idle connections") {
 TEST_CASE("HttpServer closes idle connections sooner while most connections are in use") {
   HttpServerOptions options = quick_options();
   options.connections_max = 2;
-  options.idle_timeout = std::chrono::hours(1);
-  options.crowd_idle_timeout = std::chrono::milliseconds(50);
+  options.limits = limits({.idle_timeout = std::chrono::hours(1), .crowd_idle_timeout = std::chrono::milliseconds(50)});
   EchoServer echo(options);
   RawClient first(echo.server.port());
   CHECK(first.ask(put("hello")).value_or(RawReply{}).body == "hello");  // half of them are not most of them
@@ -65,8 +64,7 @@ TEST_CASE("HttpServer closes idle connections sooner while most connections are 
 TEST_CASE("HttpServer closes connections that send a request too slowly") {
   HttpServerOptions options = quick_options();
   using std::chrono::milliseconds;
-  options.head_timeout = milliseconds(50);
-  options.body_timeout = milliseconds(50);
+  options.limits = limits({.head_timeout = milliseconds(50), .body_timeout = milliseconds(50)});
   EchoServer echo(options);
   RawClient slow_line(echo.server.port());
   slow_line.send("GET /g");
@@ -165,7 +163,7 @@ TEST_CASE("HttpServer survives a Content-Length close to 2^64") {
 
 TEST_CASE("HttpServer ignores a request that goes on after it was refused") {
   HttpServerOptions options = quick_options();
-  options.head_timeout = std::chrono::milliseconds(50);
+  options.limits = limits({.head_timeout = std::chrono::milliseconds(50)});
   EchoServer echo(options);
   RawClient client(echo.server.port());
   const std::string request = put("hello");

@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-namespace libraft::readable::test {
+namespace libraft::http::test {
 namespace {
 
 constexpr std::size_t kHugeBytes = 16u << 20;  // more than the buffers of a socket take
@@ -49,7 +49,7 @@ struct ServerWithSlowReader {
 
   Gate has_answered;
   std::atomic<int> made = 0;
-  HttpServer server{{.write_timeout = std::chrono::hours(1), .replies_bytes_max = kHugeBytes / 2}};
+  HttpServer server{{.replies_bytes_max = kHugeBytes / 2, .limits = limits({.write_timeout = std::chrono::hours(1)})}};
   std::optional<RawClient> slow;
 };
 
@@ -96,10 +96,10 @@ TEST_CASE("a route with priority answers while clients use up all handlers and a
   Gate entered;  // these outlive the server
   Gate may_answer;
   std::promise<HttpAnswer> asked;
-  HttpServer server({.connections_max = 1,
-                     .threads_max = 1,
-                     .crowd_idle_timeout = std::chrono::hours(1),
-                     .head_timeout = std::chrono::hours(1)});
+  HttpServer server(
+      {.connections_max = 1,
+       .threads_max = 1,
+       .limits = limits({.crowd_idle_timeout = std::chrono::hours(1), .head_timeout = std::chrono::hours(1)})});
   server.route("GET", "/wait", [&](const HttpRequest&) {
     entered.open();
     may_answer.passed();
@@ -132,4 +132,4 @@ TEST_CASE("a route with priority answers while clients use up all handlers and a
   CHECK(waiting.receive().value_or(RawReply{}).body == "1");
 }
 
-}  // namespace libraft::readable::test
+}  // namespace libraft::http::test

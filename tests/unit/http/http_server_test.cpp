@@ -14,15 +14,15 @@
 
 namespace {
 
-using namespace libraft::readable;
+using namespace libraft::http;
 using namespace std::string_literals;
-using libraft::readable::test::EchoServer;
-using libraft::readable::test::Gate;
-using libraft::readable::test::kBodyMax;
-using libraft::readable::test::put;
-using libraft::readable::test::quick_options;
-using libraft::readable::test::RawClient;
-using libraft::readable::test::RawReply;
+using libraft::http::test::EchoServer;
+using libraft::http::test::Gate;
+using libraft::http::test::kBodyMax;
+using libraft::http::test::put;
+using libraft::http::test::quick_options;
+using libraft::http::test::RawClient;
+using libraft::http::test::RawReply;
 
 TEST_CASE("HttpServer passes a request to the handler for its path and method") {
   EchoServer echo;
@@ -237,7 +237,7 @@ TEST_CASE("HttpServer answers 500 if a handler throws, without the message") {
 
 TEST_CASE("HttpServer::start fails if the port is in use") {
   HttpServerOptions options = quick_options();
-  options.address = libraft::readable::test::own_address();
+  options.address = libraft::http::test::own_address();
   EchoServer first(options);
   options.port = first.server.port();
   HttpServer second(options);

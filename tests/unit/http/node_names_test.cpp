@@ -6,9 +6,9 @@
 #include <set>
 #include <vector>
 
-using libraft::readable::node_id_of;
-using libraft::readable::NodeCard;
-using libraft::readable::NodeNames;
+using libraft::http::node_id_of;
+using libraft::http::NodeCard;
+using libraft::http::NodeNames;
 
 namespace {
 

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-namespace libraft::readable::test {
+namespace libraft::http::test {
 namespace {
 
 std::vector<NodeUrl> origins_in(std::string_view list) {
@@ -73,4 +73,4 @@ TEST_CASE("an allowed origin counts for one request, not for its connection") {
 }
 
 }  // namespace
-}  // namespace libraft::readable::test
+}  // namespace libraft::http::test

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-using libraft::readable::parse_query;
-using Query = libraft::readable::HttpRequest::Query;
+using libraft::http::parse_query;
+using Query = libraft::http::HttpRequest::Query;
 
 TEST_CASE("a query is split at '&' and at the first '=' of each pair") {
   CHECK(parse_query("").value() == Query{});

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 struct LeveledLines final : Logger {
@@ -64,4 +64,4 @@ TEST_CASE("during a change, the event log lists only the voters that leave") {
         decltype(log->lines){{LogLevel::info, "voters: n1, n2, n3"}, {LogLevel::info, "voters: n1, n3; leaving: n2"}});
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

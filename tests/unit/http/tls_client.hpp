@@ -12,7 +12,7 @@
 #include <cstdint>
 #include <string>
 
-namespace libraft::readable::test {
+namespace libraft::http::test {
 
 /// Returns all that the server sends until it ends the connection. Empty if the client does not trust it.
 inline std::string talk_over_tls(std::uint16_t port, const TlsFiles& files, const std::string& requests) {
@@ -34,4 +34,4 @@ inline std::string talk_over_tls(std::uint16_t port, const TlsFiles& files, cons
   return error == asio::error::eof ? received + "<clean end>" : received;
 }
 
-}  // namespace libraft::readable::test
+}  // namespace libraft::http::test

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-namespace libraft::readable::test {
+namespace libraft::http::test {
 namespace {
 
 using libraft::test::Certificates;
@@ -65,7 +65,7 @@ TEST_CASE("with TLS, a route with priority answers while all connections are in 
   const Certificates ours("server client");
   HttpServerOptions options = options_with(ours.of("server"));
   options.connections_max = 1;
-  options.head_timeout = std::chrono::hours(1);
+  options.limits = limits({.crowd_idle_timeout = kLenientCrowd, .head_timeout = std::chrono::hours(1)});
   HttpServer server(options);
   server.route_with_priority("GET", "/livez", [](auto&, const HttpAnswer& answer) { answer(json_reply(200, "1")); });
   REQUIRE_FALSE(server.start());
@@ -130,7 +130,7 @@ TEST_CASE("HttpServer does not start with unusable TLS files, and a silent clien
   CHECK(check_tls_files(ours.of("server"), "server").empty());
 
   HttpServerOptions options = options_with(ours.of("server"));
-  options.head_timeout = std::chrono::hours(1);
+  options.limits = limits({.crowd_idle_timeout = kLenientCrowd, .head_timeout = std::chrono::hours(1)});
   EchoServer echo(options);
   RawClient silent(echo.server.port());
   echo.refused(400, put("accepted after the silent one"));
@@ -138,4 +138,4 @@ TEST_CASE("HttpServer does not start with unusable TLS files, and a silent clien
   CHECK(silent.is_ended());
 }
 
-}  // namespace libraft::readable::test
+}  // namespace libraft::http::test

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 TEST_CASE("a list is the same with any separators, quotes and line ends") {
   for (const char* list : {"a,b", " a , b ,", "a b", "a,\r\n  b\r", "\"a,b\"\r", "'a', \"b\"", "\"a\",\"b\"", "a,,b"}) {
@@ -67,4 +67,4 @@ TEST_CASE("json: parse_members keeps only the named members, and validates the r
   CHECK(error == "not JSON: duplicate member `a` (byte 10)");  // at once, and not after keeping all of them
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

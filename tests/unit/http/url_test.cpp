@@ -3,8 +3,8 @@
 
 #include <string>
 
-using libraft::readable::NodeUrl;
-using libraft::readable::parse_node_url;
+using libraft::http::NodeUrl;
+using libraft::http::parse_node_url;
 
 namespace {
 
@@ -50,14 +50,14 @@ TEST_CASE("an invalid URL is refused with the reason") {
 }
 
 TEST_CASE("IP addresses and wildcard addresses are recognised") {
-  CHECK(libraft::readable::is_ip_address("127.0.0.1"));
-  CHECK(libraft::readable::is_ip_address("::1"));
-  CHECK_FALSE(libraft::readable::is_ip_address("localhost"));
-  CHECK_FALSE(libraft::readable::is_ip_address("1.2.3"));
-  CHECK_FALSE(libraft::readable::is_ip_address(std::string("127.0.0.1\0x", 11)));
-  CHECK(libraft::readable::is_wildcard_address("0.0.0.0"));
-  CHECK(libraft::readable::is_wildcard_address("::"));
-  CHECK(libraft::readable::is_wildcard_address("0:0::0"));
-  CHECK_FALSE(libraft::readable::is_wildcard_address("0.0.0.1"));
-  CHECK_FALSE(libraft::readable::is_wildcard_address(""));
+  CHECK(libraft::http::is_ip_address("127.0.0.1"));
+  CHECK(libraft::http::is_ip_address("::1"));
+  CHECK_FALSE(libraft::http::is_ip_address("localhost"));
+  CHECK_FALSE(libraft::http::is_ip_address("1.2.3"));
+  CHECK_FALSE(libraft::http::is_ip_address(std::string("127.0.0.1\0x", 11)));
+  CHECK(libraft::http::is_wildcard_address("0.0.0.0"));
+  CHECK(libraft::http::is_wildcard_address("::"));
+  CHECK(libraft::http::is_wildcard_address("0:0::0"));
+  CHECK_FALSE(libraft::http::is_wildcard_address("0.0.0.1"));
+  CHECK_FALSE(libraft::http::is_wildcard_address(""));
 }

@@ -10,7 +10,7 @@
 
 namespace {
 
-using libraft::readable::ExchangeTable;
+using libraft::http::ExchangeTable;
 
 constexpr std::chrono::hours kForEver{1};  // so long that a test times out if nobody ends the wait
 constexpr std::chrono::milliseconds kNoTime{0};

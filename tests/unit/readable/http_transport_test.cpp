@@ -18,13 +18,12 @@
 
 namespace {
 
-using namespace libraft::readable;
+using namespace libraft::http;
 using libraft::AppendEntries;
 using libraft::AppendEntriesReply;
 using libraft::Bytes;
 using libraft::Entries;
 using libraft::EntryKind;
-using libraft::HttpOptions;
 using libraft::Message;
 using libraft::NodeId;
 using libraft::PeerEvent;
@@ -104,24 +103,18 @@ std::shared_ptr<NodeNames> names_of(const std::string& self) {
 
 // A node without a core: it only has names, a transport, a port and an inbox.
 struct Node {
-  explicit Node(const std::string& name, HttpOptions options = {}, std::uint16_t port = 0,
+  explicit Node(const std::string& name, PeerTimeouts timeouts = {}, std::uint16_t port = 0,
                 const std::string& address = test::own_address())
       : id(node_id_of(name)),
         names(names_of(name)),
         server(libraft::http_transport_server(address, port)),
-        transport(with(std::move(options))) {
+        transport({.server = &server, .names = names}, timeouts) {
     REQUIRE_FALSE(server.start());
     REQUIRE_FALSE(transport.start({kCluster, {}, id, {id.value + 1}}, inbox));
   }
   ~Node() {
     transport.stop();
     server.stop();
-  }
-
-  HttpOptions with(HttpOptions options) {
-    options.server = &server;
-    options.names = names;
-    return options;
   }
 
   std::string url() const { return url_of(server.port()); }
@@ -304,7 +297,7 @@ TEST_CASE("HttpTransport reaches a restarted peer with the first message") {
     b->send(Node::reply_to(*request, RequestVoteReply{{3}, true}));
     REQUIRE(a.inbox.next());
     b.reset();
-    b = std::make_unique<Node>("b", HttpOptions{}, port);
+    b = std::make_unique<Node>("b", PeerTimeouts{}, port);
   }
 }
 
@@ -415,8 +408,7 @@ TEST_CASE("HttpTransport refuses requests for other nodes without passing them o
 }
 
 TEST_CASE("HttpTransport logs where two nodes with one name run, and not that a disk was replaced") {
-  HttpOptions hasty;
-  hasty.control_timeout = milliseconds(5);
+  const PeerTimeouts hasty{.control = milliseconds(5)};
   Node a("a");
   Node b("b", hasty);
   const auto send = [&](std::uint64_t disk, const std::string& url) {
@@ -437,9 +429,7 @@ TEST_CASE("HttpTransport logs where two nodes with one name run, and not that a 
 }
 
 TEST_CASE("HttpTransport answers 503 if the node does not reply in time") {
-  HttpOptions hasty;
-  hasty.control_timeout = milliseconds(20);
-  hasty.bulk_timeout = milliseconds(20);
+  const PeerTimeouts hasty{.control = milliseconds(20), .bulk = milliseconds(20)};
   Node a("a");
   Node b("b", hasty);
   CHECK(post(b, a.request_to(b, RequestVote{{3}, {}, false})).word == "timeout");

@@ -3,7 +3,7 @@
 
 #include "support/catch.hpp"
 
-namespace json = libraft::readable::json;
+namespace json = libraft::http::json;
 using libraft::test::contains_text;
 
 namespace {

@@ -16,8 +16,8 @@
 namespace {
 
 using namespace libraft;
-using namespace libraft::readable;
-using Outcome = std::variant<WireMessage, MessageRefused>;
+using namespace libraft::http;
+using Outcome = std::expected<WireMessage, MessageRefused>;
 
 WireMessage wrap(Message message) {
   WireMessage wire;
@@ -99,8 +99,8 @@ TEST_CASE("every kind of message survives writing and reading") {
     REQUIRE(body);
     CAPTURE(*body);
     const Outcome outcome = given.read(wire, *body);
-    REQUIRE(std::holds_alternative<WireMessage>(outcome));
-    CHECK(std::get<WireMessage>(outcome) == wire);
+    REQUIRE(outcome.has_value());
+    CHECK(outcome.value() == wire);
   }
 }
 
@@ -139,12 +139,12 @@ TEST_CASE("introductions of third nodes survive writing and reading") {
   const auto body = write_message(wire, given.names);
   REQUIRE(body);
   const Outcome outcome = given.read(wire, *body);
-  REQUIRE(std::holds_alternative<WireMessage>(outcome));
-  CHECK(std::get<WireMessage>(outcome).introductions == wire.introductions);
+  REQUIRE(outcome.has_value());
+  CHECK(outcome.value().introductions == wire.introductions);
   for (const char* broken :
        {R"("introduces":[{"displayName":"n2")", R"("introduces":[7,{"id":"x","displayName":"n2")"}) {
     const std::string text = replaced(*body, R"("introduces":[{"id":"node-2","displayName":"n2")", broken);
-    CHECK(std::holds_alternative<MessageRefused>(given.read(wire, text)));
+    CHECK_FALSE(given.read(wire, text));
   }
 }
 
@@ -170,12 +170,12 @@ TEST_CASE("unknown versions and kinds are refused and named") {
   const std::string body = *write_message(wire, given.names);
   const auto refusal = [&](const std::string& text) {
     const Outcome outcome = given.read(wire, text);
-    REQUIRE(std::holds_alternative<MessageRefused>(outcome));
-    return std::get<MessageRefused>(outcome);
+    REQUIRE_FALSE(outcome);
+    return outcome.error();
   };
   const MessageRefused version = refusal(replaced(body, R"("version":2)", R"("version":1)"));
   CHECK(version.word == "unsupported_version");
-  CHECK(version.sentence == "`version` 1 is unknown; this release only reads 2 to 9");
+  CHECK(version.sentence == "`version` 1 is unknown; this release only reads 2 to 10");
   const MessageRefused kind = refusal(replaced(body, R"("kind":"noop")", R"("kind":"session")"));
   CHECK(kind.word == "unknown_kind");
   CHECK(kind.sentence == "`entries[0].kind` \"session\" is unknown to this release");
@@ -188,9 +188,9 @@ TEST_CASE("malformed bodies are refused with the reason") {
   const auto refused = [&](const std::string& text) {
     CAPTURE(text);
     const Outcome outcome = given.read(wire, text);
-    REQUIRE(std::holds_alternative<MessageRefused>(outcome));
-    CHECK(std::get<MessageRefused>(outcome).word == "malformed");
-    return std::get<MessageRefused>(outcome).sentence;
+    REQUIRE_FALSE(outcome);
+    CHECK(outcome.error().word == "malformed");
+    return outcome.error().sentence;
   };
   refused("");
   refused("[]");
@@ -213,7 +213,7 @@ TEST_CASE("malformed bodies are refused with the reason") {
   const WireMessage chunk = sample<InstallSnapshot>();
   const Outcome beyond =
       given.read(chunk, replaced(*write_message(chunk, given.names), R"("offset":256)", R"("offset":1048576)"));
-  CHECK(std::holds_alternative<MessageRefused>(beyond));
+  CHECK_FALSE(beyond);
 }
 
 TEST_CASE("a reply must match the kind of its request") {
@@ -224,13 +224,12 @@ TEST_CASE("a reply must match the kind of its request") {
     for (const WireMessage& request : samples()) {
       if (!is_request(request.message.body)) continue;
       const Outcome outcome = read_reply(request.message.body, body);
-      const auto* read = std::get_if<WireMessage>(&outcome);
+      const auto* read = outcome ? &*outcome : nullptr;
       // An accepted reply always matches the request.
       if (read != nullptr) CHECK(read->message.body.index() == request.message.body.index() + 1);
     }
   }
-  CHECK(std::holds_alternative<MessageRefused>(
-      read_reply(RequestVote{}, *write_message(sample<PreVoteReply>(), given.names))));  // a PreVoteReply
+  CHECK_FALSE(read_reply(RequestVote{}, *write_message(sample<PreVoteReply>(), given.names)));  // a PreVoteReply
 }
 
 TEST_CASE("randomly damaged bodies do no harm") {
@@ -259,11 +258,11 @@ TEST_CASE("randomly damaged bodies do no harm") {
         }
       }
       const Outcome outcome = given.read(wire, damaged);
-      if (const auto* read = std::get_if<WireMessage>(&outcome)) {
+      if (const auto* read = outcome ? &*outcome : nullptr) {
         CHECK(write_message(*read, given.names));  // what was read can be written
       } else {
         ++refused;
-        CHECK_FALSE(std::get<MessageRefused>(outcome).sentence.empty());
+        CHECK_FALSE(outcome.error().sentence.empty());
       }
     }
   }

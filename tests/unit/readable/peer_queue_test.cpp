@@ -10,7 +10,7 @@
 
 namespace {
 
-using namespace libraft::readable;
+using namespace libraft::http;
 using libraft::AppendEntries;
 using libraft::Bytes;
 using libraft::Entries;

@@ -13,7 +13,7 @@
 
 namespace {
 
-using namespace libraft::readable;
+using namespace libraft::http;
 using libraft::PeerEvent;
 
 constexpr std::chrono::seconds kPatience{20};  // only a failing test waits this long
@@ -67,7 +67,7 @@ class SlowHost final : public PeerSenderHost {
 
 TEST_CASE("PeerSender reports changes of reachability in order") {
   HttpServerOptions options;
-  options.address = libraft::readable::test::own_address();
+  options.address = libraft::http::test::own_address();
   {
     HttpServer before(options);
     REQUIRE_FALSE(before.start());

@@ -5,10 +5,10 @@
 
 #include <functional>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 /// Calls `work` while another thread goes on with the protocol. Does nothing if the system refuses that thread. The
 /// caller limits how many calls run at the same time.
 LIBRAFT_EXPORT void try_blocking(const std::function<void()>& work);
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

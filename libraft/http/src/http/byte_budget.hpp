@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <utility>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 /// Thread-safe. Invariant: the shares together stay within the maximum, unless there is only one.
 class ByteBudget {
@@ -48,4 +48,4 @@ class ByteBudget {
   std::atomic<std::size_t> used_{0};
 };
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

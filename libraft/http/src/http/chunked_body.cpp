@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <cstring>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 constexpr std::size_t kChunkSizeDigitsMax = 16;
@@ -74,4 +74,4 @@ ChunkedBody::State ChunkedBody::charge(std::size_t extra_bytes) {
   return State::incomplete;
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

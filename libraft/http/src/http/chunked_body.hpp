@@ -5,7 +5,7 @@
 #include <span>
 #include <string_view>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 /// Works in place, on the bytes of one request as they arrive. It accepts only CRLF as the end of a line, because a
 /// proxy that reads a line differently would see another request in the body.
@@ -45,4 +45,4 @@ class ChunkedBody {
   std::size_t chunk_left_ = 0;
 };
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

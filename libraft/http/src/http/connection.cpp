@@ -1,6 +1,7 @@
 #include "http/connection.hpp"
 
 #include "base/to_size.hpp"
+#include "http/connection_limits.hpp"
 #include "http/reply_text.hpp"
 #include "platform/sockets.hpp"
 
@@ -12,11 +13,10 @@
 
 #include <algorithm>
 #include <array>
-#include <new>
 #include <optional>
 #include <utility>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 using std::chrono::milliseconds;
@@ -128,7 +128,7 @@ auto Connection::guarded(Step step) {
     try {
       step(results...);
     } catch (...) {
-      self->give_up();
+      self->end();
     }
   };
 }
@@ -139,13 +139,12 @@ Connection::Connection(ConnectionHost& host, threads::ThreadPool& pool, std::sha
       host_(host),
       pool_(pool),
       number_(number),
-      strand_(host.take_strand()),
+      strand_(pool.executor()),
       socket_(strand_),
       timer_(strand_) {}
 
 Connection::~Connection() {
   if (phase_ != Phase::ended) host_.on_ended(number_);
-  host_.give_back(strand_);
 }
 
 void Connection::start(std::unique_ptr<TlsSession> tls, Place place) {
@@ -164,7 +163,7 @@ void Connection::start(std::unique_ptr<TlsSession> tls, Place place) {
       wait_for_request();
       return read();
     }
-    wait_in(Phase::handshake, host_.options().head_timeout);
+    wait_in(Phase::handshake, limits_of(host_.options()).head_timeout);
     tls_->handshake(guarded([this](std::error_code error, std::size_t) { on_handshake(error); }));
   };
   asio::dispatch(strand_, guarded(std::move(begin)));
@@ -204,17 +203,6 @@ void Connection::close() {
   asio::post(strand_, [self = shared_from_this()] { self->end(); });
 }
 
-/// Ends the connection after a failed allocation. A small reply often still fits.
-void Connection::give_up() noexcept {
-  if (phase_ == Phase::handshake || phase_ > Phase::handler) return end();
-  try {
-    refuse_rest(phase_ == Phase::handler ? no_answer()
-                                         : error_reply(503, "overloaded", "The server is out of memory. Retry later."));
-  } catch (...) {
-    end();
-  }
-}
-
 // --- Reading ---------------------------------------------------------------------------------------------------------
 
 void Connection::read() {
@@ -251,7 +239,7 @@ void Connection::take_request() {
   if (chunks_ && !take_chunks()) return;
   if (!chunks_ && size_ - head_bytes_ >= head_.body_bytes) return ask_handler();
   if (phase_ == Phase::body) return read();
-  wait_in(Phase::body, host_.options().body_timeout);
+  wait_in(Phase::body, limits_of(host_.options()).body_timeout);
   head_.expects_continue ? ask_for_body() : read();
 }
 
@@ -293,6 +281,7 @@ bool Connection::take_chunks() {
 /// Returns false if the head is incomplete or refused. Then the next step has begun already.
 bool Connection::take_head() {
   const HttpServerOptions& options = host_.options();
+  const ConnectionLimits& limits = limits_of(options);
   const std::string_view received = std::string_view(buffer_).substr(0, size_);
   if (received.starts_with("\x16\x03")) {  // a handshake of TLS, whose client would wait for its timeout
     refuse_rest(error_reply(400, "bad_request", "This port does not speak TLS. Use http."));
@@ -303,15 +292,15 @@ bool Connection::take_head() {
   while (received.substr(begin).starts_with("\r\n")) begin += 2;
   const std::size_t end = received.find("\r\n\r\n", std::max(searched_, begin));
   const std::size_t bytes = end == std::string_view::npos ? size_ : end + 4;
-  if (bytes > options.head_bytes_max) {
+  if (bytes > limits.head_bytes_max) {
     refuse_rest(
         error_reply(431, "head_too_large",
-                    fmt::format("The request line and the headers have more than {} bytes.", options.head_bytes_max)));
+                    fmt::format("The request line and the headers have more than {} bytes.", limits.head_bytes_max)));
     return false;
   }
   if (end == std::string_view::npos) {
     searched_ = size_ - std::min<std::size_t>(size_, 3);
-    if (phase_ == Phase::idle && begin < size_) wait_in(Phase::head, options.head_timeout);
+    if (phase_ == Phase::idle && begin < size_) wait_in(Phase::head, limits.head_timeout);
     read();
     return false;
   }
@@ -329,7 +318,7 @@ bool Connection::take_head() {
     host_.on_priority(number_);
   }
   head_bytes_ = bytes;
-  if (head_.is_chunked) chunks_.emplace(options.body_bytes_max, options.head_bytes_max);
+  if (head_.is_chunked) chunks_.emplace(options.body_bytes_max, limits.head_bytes_max);
   return true;
 }
 
@@ -387,31 +376,21 @@ void Connection::finish(std::optional<HttpReply> reply) noexcept {
     if (reply) return send(*reply);
     send(has_room ? no_answer() : no_room_for_reply(head_));
   });
-  try {
-    if (strand_.running_in_this_thread()) {
-      asio::post(strand_, std::move(next));  // the handler still reads the request
-    } else {
-      pool_.wake();
-      asio::dispatch(strand_, std::move(next));
-    }
-  } catch (const std::bad_alloc&) {  // NOLINT(bugprone-empty-catch): the connection ends with its timer
-  }
+  if (strand_.running_in_this_thread()) return asio::post(strand_, std::move(next));  // the handler reads the request
+  pool_.wake();
+  asio::dispatch(strand_, std::move(next));
 }
 
 /// Called on any thread.
-void Connection::make_reply(std::function<HttpReply()> make) noexcept {
-  try {
-    pool_.schedule(host_.large_bodies(), [self = shared_from_this(), make = std::move(make)]() mutable {
-      const threads::ThreadPool::Blocking blocking;
-      try {
-        self->finish(std::exchange(make, nullptr)());
-      } catch (...) {
-        self->finish(std::nullopt);
-      }
-    });
-  } catch (const std::bad_alloc&) {
-    finish(std::nullopt);
-  }
+void Connection::make_reply(std::function<HttpReply()> make) {
+  pool_.schedule(host_.large_bodies(), [self = shared_from_this(), make = std::move(make)]() mutable {
+    const threads::ThreadPool::Blocking blocking;
+    try {
+      self->finish(std::exchange(make, nullptr)());
+    } catch (...) {
+      self->finish(std::nullopt);
+    }
+  });
 }
 
 void Connection::send(const HttpReply& reply) {
@@ -427,7 +406,7 @@ void Connection::send(const HttpReply& reply) {
     if (sent == reply_.size()) return on_sent();
     if (error && error != asio::error::would_block) return end();
   }
-  wait_in(Phase::reply, host_.options().write_timeout);
+  wait_in(Phase::reply, limits_of(host_.options()).write_timeout);
   if (reply_.size() > ByteBudget::kFreeBytes) sending_.emplace(pool_);  // room in the socket wakes no resting thread
   auto on_written = guarded([this](std::error_code failed, std::size_t) { failed ? end() : on_sent(); });
   if (is_encrypted_) return tls_->write(asio::buffer(reply_), std::move(on_written));
@@ -494,10 +473,10 @@ void Connection::wait_in(Phase phase, milliseconds patience) {
 }
 
 void Connection::wait_for_request() {
-  const HttpServerOptions& options = host_.options();
-  if (place_ == Place::reserve) return wait_in(Phase::idle, options.head_timeout);  // newer ones evict it
+  const ConnectionLimits& limits = limits_of(host_.options());
+  if (place_ == Place::reserve) return wait_in(Phase::idle, limits.head_timeout);  // newer ones evict it
   wait_in(Phase::idle,
-          host_.is_crowded() ? std::min(options.crowd_idle_timeout, options.idle_timeout) : options.idle_timeout);
+          host_.is_crowded() ? std::min(limits.crowd_idle_timeout, limits.idle_timeout) : limits.idle_timeout);
 }
 
 void Connection::watch() {
@@ -518,4 +497,4 @@ void Connection::on_time() {
   refuse_rest(error_reply(408, "request_timeout", "The request did not arrive in time."));
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

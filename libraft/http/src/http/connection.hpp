@@ -25,7 +25,7 @@
 #include <string_view>
 #include <system_error>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 /// The server of a connection. Thread-safe.
 class ConnectionHost {
@@ -45,16 +45,12 @@ class ConnectionHost {
   /// A connection in the reserve has sent a request with priority.
   virtual void on_priority(std::uint64_t connection) = 0;
   virtual void on_ended(std::uint64_t connection) = 0;
-  /// Lends a strand that no other connection uses.
-  [[nodiscard]] virtual Strand take_strand() = 0;
-  virtual void give_back(const Strand& strand) = 0;
 };
 
 /// Reads the requests of a client one after the other, and sends a reply to each before it takes the next one. Each
 /// part of a request has a deadline and a size limit, so a slow client costs a little memory for a limited time only.
 ///
-/// Only its operations in progress and its handler own it. If one of those is lost for lack of memory, the connection
-/// ends with the last of the others.
+/// Only its operations in progress and its handler own it.
 ///
 /// Everything runs on its strand, except the public functions.
 class Connection : public std::enable_shared_from_this<Connection> {
@@ -97,10 +93,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// A request whose handler has not answered.
   class Question;
 
-  /// Returns a completion handler that owns this connection, and calls give_up() if `step` throws.
+  /// Returns a completion handler that owns this connection, and ends it if `step` throws.
   template <class Step>
   [[nodiscard]] auto guarded(Step step);
-  void give_up() noexcept;
 
   void on_handshake(std::error_code error);
   void read();
@@ -114,7 +109,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void ask_handler();
   void call_handler();
   void finish(std::optional<HttpReply> reply) noexcept;
-  void make_reply(std::function<HttpReply()> make) noexcept;
+  void make_reply(std::function<HttpReply()> make);
   void send(const HttpReply& reply);
   void drop_request();
   void on_sent();
@@ -162,4 +157,4 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool is_timer_set_ = false;
 };
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -1,6 +1,7 @@
 // TLS for the connections of an HttpServer. Only the folder tls knows OpenSSL.
 #pragma once
 
+#include "base/expected.hpp"
 #include "http/http_head.hpp"
 
 #include <libraft/http/http_server.hpp>
@@ -15,7 +16,7 @@
 #include <string>
 #include <system_error>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 /// The TLS layer of one socket. One read and one write may run at a time, and end on the executor of the socket.
 class TlsSession {
@@ -45,7 +46,7 @@ class TlsAcceptor {
   [[nodiscard]] virtual std::unique_ptr<TlsSession> session_on(asio::ip::tcp::socket& socket) = 0;
 };
 
-/// Returns null if the files cannot be used; `problem` then says why. `options` must outlive the result.
-[[nodiscard]] std::unique_ptr<TlsAcceptor> tls_acceptor(const HttpServerOptions& options, std::string& problem);
+/// Fails if the files cannot be used. `options` must outlive the result.
+[[nodiscard]] Expected<std::unique_ptr<TlsAcceptor>> tls_acceptor(const HttpServerOptions& options);
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

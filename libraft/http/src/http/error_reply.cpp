@@ -2,7 +2,7 @@
 #include <libraft/error.hpp>
 #include <libraft/http/http_server.hpp>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 HttpReply error_reply(std::error_code error, const std::string& leader_url) {
   if (error == condition::redirect && !leader_url.empty()) {
@@ -26,4 +26,4 @@ HttpReply error_reply(std::error_code error, const std::string& leader_url) {
   return error_reply(400, "refused", "Nothing was done: " + error.message() + ".");
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

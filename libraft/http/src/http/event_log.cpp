@@ -7,7 +7,7 @@
 #include <variant>
 #include <vector>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 class NamedLogger final : public Logger {
@@ -116,4 +116,4 @@ std::shared_ptr<Logger> named_logger(std::shared_ptr<Logger> logger, std::shared
   return std::make_shared<NamedLogger>(std::move(logger), std::move(names), std::move(reword));
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 constexpr std::chrono::seconds kThreadIdleMax{5};
@@ -57,7 +57,7 @@ void HandlerThreads::add_threads() {
 void HandlerThreads::work(Threads::iterator self) {
   std::unique_lock lock(mutex_);
   const auto is_woken = [this] { return !queue_.empty() || threads_.size() > threads_max_; };
-  while (has_work_.wait_for(lock, kThreadIdleMax, is_woken) && !queue_.empty()) {
+  while (has_work_.timed_wait(lock, kThreadIdleMax, is_woken) && !queue_.empty()) {
     {
       const Job job = std::move(queue_.front());  // ends without the lock
       queue_.pop_front();
@@ -88,4 +88,4 @@ void HandlerThreads::run(const Job& job) {
   if (reply) job.answer(*std::move(reply));
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -1,10 +1,11 @@
 // HandlerThreads: the threads on which the blocking handlers of an HttpServer run (docs/decisions/0043).
 #pragma once
 
+#include "platform/condition.hpp"
+
 #include <libraft/http/http_server.hpp>
 
 #include <chrono>
-#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -13,7 +14,7 @@
 #include <mutex>
 #include <thread>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 /// Starts threads as requests need them, and ends idle ones. Thread-safe.
 ///
@@ -53,8 +54,8 @@ class HandlerThreads {
   const StartThread start_thread_;
 
   std::mutex mutex_;
-  std::condition_variable has_work_;
-  std::condition_variable has_ended_;
+  platform::Condition has_work_;
+  platform::Condition has_ended_;
   // By mutex_:
   std::deque<Job> queue_;
   std::size_t jobs_ = 0;  // in the queue, or making their reply
@@ -64,4 +65,4 @@ class HandlerThreads {
   Clock::time_point limited_until_;
 };
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

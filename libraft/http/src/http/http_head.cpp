@@ -11,7 +11,7 @@
 #include <limits>
 #include <utility>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 constexpr std::string_view kDigits = "0123456789";
@@ -221,4 +221,4 @@ bool is_harmless_trailer(std::string_view line) {
          !is_equal(name, "transfer-encoding");
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 struct ClientIdentity;
 
@@ -42,4 +42,4 @@ struct HttpHead {
 /// Returns true for a well-formed field behind a chunked body that says nothing about the length.
 [[nodiscard]] bool is_harmless_trailer(std::string_view line);
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

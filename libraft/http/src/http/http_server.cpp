@@ -4,6 +4,7 @@
 #include "http/handler_threads.hpp"
 #include "http/router.hpp"
 #include "platform/acceptor.hpp"
+#include "platform/condition.hpp"
 #include "platform/fork.hpp"
 #include "platform/process.hpp"
 #include "platform/processors.hpp"
@@ -16,15 +17,13 @@
 
 #include <algorithm>
 #include <atomic>
-#include <condition_variable>
 #include <map>
 #include <mutex>
-#include <new>
 #include <thread>
 #include <utility>
 #include <vector>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 using asio::ip::tcp;
@@ -32,7 +31,7 @@ using threads::ThreadPool;
 
 // How long a stop waits until handlers have answered and clients have read the replies.
 constexpr std::chrono::milliseconds kPatienceWithReaders{2500};
-// The pause when the process has no descriptors or memory left for another connection.
+// The pause when the process has no descriptors left for another connection.
 constexpr std::chrono::milliseconds kPauseAfterFailure{20};
 // A client in the reserve keeps its place until this many newer ones wait there too.
 constexpr std::size_t kReserveMax = 256;
@@ -61,14 +60,6 @@ std::vector<ConnectionHost::Strand> strands_on(ThreadPool& pool, std::size_t cou
   strands.reserve(count);
   while (strands.size() < count) strands.emplace_back(pool.executor());
   return strands;
-}
-
-/// Asio crashes if an allocation fails while it makes a strand. So the server makes them before clients can use up the
-/// memory. Each takes about 100 bytes.
-std::vector<ConnectionHost::Strand> strands_for(Places places, ThreadPool& pool) {
-  constexpr std::size_t kStrandsMax = 1u << 16;
-  // The second reserve is for connections that have ended, but whose operations have not.
-  return strands_on(pool, std::min(places.regular + 2 * places.reserve, kStrandsMax));
 }
 
 /// A server that listens. Its destructor waits for the handlers that are at work.
@@ -119,8 +110,6 @@ class Listener final : public ConnectionHost {
   }
   void on_priority(std::uint64_t connection) override;
   void on_ended(std::uint64_t connection) override;
-  [[nodiscard]] Strand take_strand() override;
-  void give_back(const Strand& strand) override;
 
   const std::shared_ptr<ThreadPool> pool_ = ThreadPool::shared();  // first, because all else uses it
   const HttpServerOptions& options_;
@@ -138,10 +127,9 @@ class Listener final : public ConnectionHost {
 
   mutable std::mutex mutex_;
   // By mutex_:
-  std::condition_variable ended_;
+  platform::Condition ended_;
   Connections regular_;
   Connections reserve_;
-  std::vector<Strand> free_strands_ = strands_for(places_, *pool_);
   bool is_ending_ = false;
   bool is_unused_ = false;
 
@@ -179,7 +167,7 @@ Listener::~Listener() {
   });
   in_use_.reset();
   std::unique_lock lock(mutex_);
-  if (ended_.wait_for(lock, kPatienceWithReaders, [this] { return is_unused_; })) return;
+  if (ended_.timed_wait(lock, kPatienceWithReaders, [this] { return is_unused_; })) return;
   lock.unlock();
   for (const Connections* each : {&regular_, &reserve_}) for_each(*each, &Connection::close);
   lock.lock();
@@ -207,24 +195,16 @@ void Listener::on_unused() {
   ended_.notify_one();  // under the lock, because the waiting thread then destroys this object
 }
 
-/// Accepts the clients that wait, and arranges for its next call. It does not use async_accept(), which drops its
-/// handler if an allocation fails.
+/// Accepts the clients that wait, and arranges for its next call.
 void Listener::accept(const std::shared_ptr<void>& in_use) {
+  if (is_ending()) return;
   const auto again = [this, in_use](std::error_code) { accept(in_use); };
-  while (!is_ending()) {
-    const bool has_failed = !accept_waiting(in_use);
-    try {
-      if (!has_failed) return acceptor_.async_wait_for_client(again);
-      accept_again_.expires_after(kPauseAfterFailure);
-      return accept_again_.async_wait(again);
-    } catch (const std::bad_alloc&) {
-      const ThreadPool::Blocking blocking;
-      std::this_thread::sleep_for(kPauseAfterFailure);
-    }
-  }
+  if (accept_waiting(in_use)) return acceptor_.async_wait_for_client(again);
+  accept_again_.expires_after(kPauseAfterFailure);
+  accept_again_.async_wait(again);
 }
 
-/// Returns false if the process lacks descriptors or memory.
+/// Returns false if the process lacks descriptors, or a connection cannot be set up.
 bool Listener::accept_waiting(const std::shared_ptr<void>& in_use) {
   try {
     for (int count = 0; count < kAcceptsOfTurn; ++count) {
@@ -282,19 +262,6 @@ void Listener::on_ended(std::uint64_t connection) {
   reserve_.erase(connection);
 }
 
-Listener::Strand Listener::take_strand() {
-  const std::lock_guard lock(mutex_);
-  if (free_strands_.empty()) return Strand(pool_->executor());
-  Strand strand = std::move(free_strands_.back());
-  free_strands_.pop_back();
-  return strand;
-}
-
-void Listener::give_back(const Strand& strand) {
-  const std::lock_guard lock(mutex_);
-  if (free_strands_.size() < free_strands_.capacity()) free_strands_.push_back(strand);
-}
-
 }  // namespace
 
 class HttpServer::Impl {
@@ -339,9 +306,12 @@ std::error_code HttpServer::start() {
   impl_->problem.clear();
   std::unique_ptr<Listener> listener;
   try {
-    auto tls = impl_->options.tls ? tls_acceptor(impl_->options, impl_->problem) : nullptr;
-    if (impl_->options.tls && !tls) return errc::invalid_options;
-    listener = std::make_unique<Listener>(impl_->options, impl_->router, std::move(tls));
+    auto tls = impl_->options.tls ? tls_acceptor(impl_->options) : nullptr;
+    if (!tls) {
+      impl_->problem = tls.error().reason;
+      return tls.error().error;
+    }
+    listener = std::make_unique<Listener>(impl_->options, impl_->router, *std::move(tls));
   } catch (const std::system_error& error) {  // the system has no more threads
     return error.code();
   }
@@ -362,4 +332,4 @@ void HttpServer::stop() noexcept {
   if (!impl_->fork.is_inherited()) impl_->listener.reset();
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -9,7 +9,7 @@
 #include <set>
 #include <utility>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 /// Each step returns a sentence about the first mistake, or an empty text.
@@ -147,4 +147,4 @@ std::vector<Peer> MemberAddresses::peers_of(std::vector<NamedMember> members) co
   return peers;
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 std::optional<std::vector<NodeUrl>> parse_origins(std::string_view list, std::string& why) {
   std::vector<NodeUrl> origins;
@@ -29,4 +29,4 @@ bool is_allowed_origin(std::string_view origin, const std::vector<NodeUrl>& allo
   return url && std::find(allowed.begin(), allowed.end(), *url) != allowed.end();
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 int hex_digit(char c) {
@@ -51,4 +51,4 @@ std::optional<HttpRequest::Query> parse_query(std::string_view raw) {
   return query;
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 /// Takes a name in lower case. Other names that begin alike, such as `maxAgents`, belong to the service.
@@ -70,4 +70,4 @@ std::optional<HttpReply> read_consistency(const HttpRequest& request, ReadOption
   return std::nullopt;
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -9,7 +9,7 @@
 #include <iterator>
 #include <string_view>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 /// People read these words. Programs read only the number.
@@ -120,4 +120,4 @@ HttpReply error_reply(int status, std::string_view word, std::string_view senten
   return json_reply(status, out.take().value_or(R"({"ok":false,"error":"internal","message":"No UTF-8."})"));
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

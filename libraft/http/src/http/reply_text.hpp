@@ -7,7 +7,7 @@
 #include <cstddef>
 #include <string>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 /// A crowd of larger bodies takes so long to read or write that the protocol and the probes must not wait for it.
 inline constexpr std::size_t kLargeBodyBytes = 16u << 10;
@@ -21,4 +21,4 @@ struct ReplyForm {
 /// Returns the bytes to send.
 [[nodiscard]] std::string reply_text(const HttpReply& reply, ReplyForm form, std::chrono::system_clock::time_point now);
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

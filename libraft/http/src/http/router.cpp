@@ -5,7 +5,7 @@
 
 #include <utility>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 struct Target {
@@ -77,4 +77,4 @@ HttpReply Router::method_refused(const Methods& methods) {
   return reply;
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <utility>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 /// Counts a request that a read-only certificate does not allow, and returns its reply.
 [[nodiscard]] LIBRAFT_EXPORT HttpReply refuse_read_only();
@@ -41,4 +41,4 @@ class Router {
   std::set<std::pair<std::string, std::string>> read_only_;  // methods and paths
 };
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

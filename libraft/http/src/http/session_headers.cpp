@@ -2,7 +2,7 @@
 
 #include <charconv>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 // Returns false unless the header is missing, or is one whole number.
@@ -25,4 +25,4 @@ bool read_session_headers(const HttpRequest& request, SubmitOptions& options) {
          read_number_header(request, "X-Request-Since", options.since.value);
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

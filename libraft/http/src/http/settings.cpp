@@ -12,7 +12,7 @@
 #include <algorithm>
 #include <charconv>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 /// Returns the name in lower case and without its prefix, because people also confuse the prefixes.
@@ -131,4 +131,4 @@ std::vector<std::string> unknown_variables(const std::vector<std::string_view>& 
   return unknown_variables(platform::environment(), known, prefixes);
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -9,7 +9,7 @@
 #include <algorithm>
 #include <cstdint>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 constexpr std::size_t kNameBytesMax = 128;
@@ -113,4 +113,4 @@ std::optional<std::string> lookalike_warning(std::string_view setting, std::stri
   return std::nullopt;
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

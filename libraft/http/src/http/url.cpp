@@ -9,7 +9,7 @@
 #include <cctype>
 #include <charconv>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 using Address = std::array<unsigned char, 16>;
@@ -104,4 +104,4 @@ bool is_wildcard_address(std::string_view text) {
   return parse_address(text, bytes) != 0 && bytes == Address{};
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

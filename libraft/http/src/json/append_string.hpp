@@ -6,9 +6,9 @@
 #include <string>
 #include <string_view>
 
-namespace libraft::readable::json {
+namespace libraft::http::json {
 
 /// Appends `utf8` as a JSON string with quotes. Returns false and appends nothing if it is not valid UTF-8.
 [[nodiscard]] LIBRAFT_EXPORT bool append_string(std::string& out, std::string_view utf8);
 
-}  // namespace libraft::readable::json
+}  // namespace libraft::http::json

@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 constexpr std::string_view kAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
@@ -66,4 +66,4 @@ std::optional<std::string> base64_decode(std::string_view text) {
   return bytes;
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 [[nodiscard]] LIBRAFT_EXPORT std::string base64_encode(std::string_view bytes);
 
@@ -15,4 +15,4 @@ namespace libraft::readable {
 /// padding.
 [[nodiscard]] LIBRAFT_EXPORT std::optional<std::string> base64_decode(std::string_view text);
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -2,7 +2,7 @@
 
 #include <charconv>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 constexpr std::string_view kHexadecimal = "0123456789abcdef";
@@ -22,4 +22,4 @@ std::optional<std::uint64_t> from_hex(std::string_view text) {
   return number;
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 inline constexpr std::size_t kHexDigits = 16;
 
@@ -18,4 +18,4 @@ inline constexpr std::size_t kHexDigits = 16;
 /// Reads the output of to_hex(). Returns nullopt for any other text.
 [[nodiscard]] LIBRAFT_EXPORT std::optional<std::uint64_t> from_hex(std::string_view text);
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

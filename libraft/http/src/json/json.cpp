@@ -9,7 +9,7 @@
 
 #include <utility>
 
-namespace libraft::readable::json {
+namespace libraft::http::json {
 namespace {
 
 /// An output stream for RapidJSON that appends to a string.
@@ -155,4 +155,4 @@ bool append_string(std::string& out, std::string_view utf8) {
   return writer.String(utf8.data(), static_cast<rapidjson::SizeType>(utf8.size()));
 }
 
-}  // namespace libraft::readable::json
+}  // namespace libraft::http::json

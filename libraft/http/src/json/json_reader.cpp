@@ -10,7 +10,7 @@
 #include <charconv>
 #include <utility>
 
-namespace libraft::readable::json {
+namespace libraft::http::json {
 namespace {
 
 using Names = std::initializer_list<std::string_view>;
@@ -207,4 +207,4 @@ std::optional<Value> parse_members(std::string_view text, Names names, std::stri
   return read_text(text, Builder(limits, &names), error);
 }
 
-}  // namespace libraft::readable::json
+}  // namespace libraft::http::json

@@ -8,7 +8,7 @@
 
 #include <algorithm>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 NodeId node_id_of(std::string_view name) {
   const std::uint64_t hash = base::digest64(name);
@@ -70,4 +70,4 @@ std::string NodeNames::client_url(std::optional<NodeId> id) const {
   return known ? base::printable(known->client_url) : std::string();
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <cstring>
 
-namespace libraft::readable::json {
+namespace libraft::http::json {
 namespace {
 
 constexpr bool is_between(unsigned char byte, unsigned char low, unsigned char high) {
@@ -56,4 +56,4 @@ bool is_valid_utf8(std::string_view bytes) {
   return true;
 }
 
-}  // namespace libraft::readable::json
+}  // namespace libraft::http::json

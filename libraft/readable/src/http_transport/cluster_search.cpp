@@ -2,6 +2,7 @@
 
 #include "base/printable.hpp"
 #include "http_transport/sighting.hpp"
+#include "platform/condition.hpp"
 #include "platform/http_client.hpp"
 #include "tls/client.hpp"
 
@@ -17,7 +18,7 @@
 #include <tuple>
 #include <utility>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 constexpr std::chrono::milliseconds kJoinPause{500};
@@ -84,7 +85,8 @@ void ClusterSearch::ask(std::chrono::milliseconds patience) {
   }
   for (Source& source : sources_) {
     if (!source.answer.valid()) continue;
-    if (source.answer.wait_until(deadline) == std::future_status::ready) source.latest = source.answer.get();
+    if (platform::is_ready_within(source.answer, deadline - std::chrono::steady_clock::now()))
+      source.latest = source.answer.get();
   }
 }
 
@@ -133,4 +135,4 @@ void ClusterSearch::ask_to_join(const NamedMember& self, const std::function<boo
   }
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

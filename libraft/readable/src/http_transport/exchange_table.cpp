@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 ExchangeTable::Exchange::Exchange(ExchangeTable& table) : table_(table) {
   const std::lock_guard lock(table_.mutex_);
@@ -17,7 +17,7 @@ ExchangeTable::Exchange::~Exchange() {
 
 std::optional<Message> ExchangeTable::Exchange::await(std::chrono::milliseconds patience) {
   std::unique_lock lock(table_.mutex_);
-  answered_.wait_for(lock, patience, [this] { return reply_.has_value() || !table_.is_open_; });
+  answered_.timed_wait(lock, patience, [this] { return reply_.has_value() || !table_.is_open_; });
   return std::move(reply_);
 }
 
@@ -40,4 +40,4 @@ void ExchangeTable::close() noexcept {
   for (const auto& [number, exchange] : waiting_) exchange->answered_.notify_one();
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

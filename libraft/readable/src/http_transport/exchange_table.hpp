@@ -1,16 +1,17 @@
 // Requests of other nodes that wait for the reply of this node.
 #pragma once
 
+#include "platform/condition.hpp"
+
 #include <libraft/message.hpp>
 
 #include <chrono>
-#include <condition_variable>
 #include <cstdint>
 #include <map>
 #include <mutex>
 #include <optional>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 /// Passes each reply of the node to the thread that handles the request. Thread-safe.
 ///
@@ -35,7 +36,7 @@ class ExchangeTable {
 
     ExchangeTable& table_;
     std::uint64_t number_ = 0;
-    std::condition_variable answered_;
+    platform::Condition answered_;
     std::optional<Message> reply_;  // guarded by the table's mutex
   };
 
@@ -54,4 +55,4 @@ class ExchangeTable {
   bool is_open_ = false;
 };
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -2,6 +2,7 @@
 
 #include "base/peer_address.hpp"
 #include "http/blocking.hpp"
+#include "http/connection_limits.hpp"
 #include "http_transport/wire_names.hpp"
 
 #include <libraft/error.hpp>
@@ -11,7 +12,7 @@
 
 #include <utility>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 /// At most two messages with entries are in flight to a peer. Meanwhile, new entries collect for the next message. JSON
@@ -34,8 +35,10 @@ std::string shown(const NodeNames& names, NodeId id) {
 
 }  // namespace
 
-HttpTransport::HttpTransport(HttpOptions options)
-    : options_(std::move(options)), names_(options_.names ? options_.names : std::make_shared<NodeNames>()) {
+HttpTransport::HttpTransport(HttpOptions options, PeerTimeouts timeouts)
+    : options_(std::move(options)),
+      timeouts_(timeouts),
+      names_(options_.names ? options_.names : std::make_shared<NodeNames>()) {
   if (options_.server != nullptr) add_routes(*options_.server);
 }
 
@@ -137,8 +140,7 @@ std::unique_ptr<PeerSender> HttpTransport::sender_to(const Peer& peer) {
   if (known != senders_.end() && known->second && known->second->url() == url) return std::move(known->second);
   try {
     PeerSenderHost& host = *this;
-    const PeerTimeouts timeouts{options_.connect_timeout, options_.control_timeout, options_.bulk_timeout};
-    return std::make_unique<PeerSender>(peer.id, url, timeouts, host);
+    return std::make_unique<PeerSender>(peer.id, url, timeouts_, host);
   } catch (const std::exception& error) {
     gate_.log(LogLevel::error,
               fmt::format("cannot start the threads for messages to {}: {}", shown(*names_, peer.id), error.what()));
@@ -183,10 +185,9 @@ std::optional<PeerSenderHost::Written> HttpTransport::write_request(const Messag
 }
 
 bool HttpTransport::take_answer(const Message& request, std::uint64_t request_id, std::string_view body) {
-  auto outcome = read_reply(request.body, body);
-  auto* reply = std::get_if<WireMessage>(&outcome);
-  if (reply == nullptr) {
-    not_answered(request.route.to, 200, std::get<MessageRefused>(outcome).sentence);
+  auto reply = read_reply(request.body, body);
+  if (!reply) {
+    not_answered(request.route.to, 200, reply.error().sentence);
     return false;
   }
   const Routing& asked = request.route;
@@ -278,15 +279,12 @@ HttpReply HttpTransport::receive(std::string_view path, std::string_view body) {
   constexpr std::size_t kLargeBodyBytes = 64u << 10;
   std::unique_lock parsing(parse_mutex_, std::defer_lock);
   if (body.size() > kLargeBodyBytes) parsing.lock();
-  auto outcome = read_request(path, body);
+  auto request = read_request(path, body);
   parsing = {};
-  if (const auto* refused = std::get_if<MessageRefused>(&outcome)) {
-    return error_reply(400, refused->word, refused->sentence);
-  }
-  auto& request = std::get<WireMessage>(outcome);
-  if (auto refused = refusal(*own, request)) return *refused;
-  learn(request);
-  return answer(std::move(request.message), request.request_id);
+  if (!request) return error_reply(400, request.error().word, request.error().sentence);
+  if (auto refused = refusal(*own, *request)) return *refused;
+  learn(*request);
+  return answer(std::move(request->message), request->request_id);
 }
 
 HttpReply HttpTransport::answer(Message request, std::uint64_t request_id) {
@@ -294,28 +292,29 @@ HttpReply HttpTransport::answer(Message request, std::uint64_t request_id) {
   ExchangeTable::Exchange exchange(exchanges_);
   request.route.exchange = exchange.number();
   if (!gate_.receive(std::move(request))) return error_reply(503, "not_running", "The node is not running.");
-  const auto reply = exchange.await(patience_of(is_bulk ? options_.bulk_timeout : options_.control_timeout));
+  const auto reply = exchange.await(patience_of(is_bulk ? timeouts_.bulk : timeouts_.control));
   if (!reply) return error_reply(503, "timeout", "The node did not reply in time.");
   auto body = write(*reply, request_id);
   if (!body) return error_reply(500, "internal", "The reply cannot be written.");
   return json_reply(200, std::move(*body));
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http
 
 namespace libraft {
 
 std::unique_ptr<Transport> http_transport(HttpOptions options) {
-  return std::make_unique<readable::HttpTransport>(std::move(options));
+  return std::make_unique<http::HttpTransport>(std::move(options));
 }
 
-readable::HttpServerOptions http_transport_server(std::string address, std::uint16_t port) {
-  readable::HttpServerOptions options;
+http::HttpServerOptions http_transport_server(std::string address, std::uint16_t port) {
+  http::HttpServerOptions options;
   options.address = std::move(address);
   options.port = port;
-  options.body_bytes_max = readable::kBodyBytesMax;
+  options.body_bytes_max = http::kBodyBytesMax;
   // The connection of a peer that carries entries may be unused for a long time.
-  options.idle_timeout = std::chrono::seconds(60);
+  options.limits =
+      std::make_shared<http::ConnectionLimits>(http::ConnectionLimits{.idle_timeout = std::chrono::seconds(60)});
   return options;
 }
 

@@ -21,14 +21,14 @@
 #include <string_view>
 #include <vector>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 /// The thread that handles an HTTP request passes it to the node and waits for the reply.
 ///
 /// Invariant: self_ is set exactly while the transport is started. Otherwise it answers each request with 503.
 class HttpTransport final : public Transport, private PeerSenderHost {
  public:
-  explicit HttpTransport(HttpOptions options);
+  explicit HttpTransport(HttpOptions options, PeerTimeouts timeouts = {});
   ~HttpTransport() override;
 
   // Transport
@@ -76,6 +76,7 @@ class HttpTransport final : public Transport, private PeerSenderHost {
   void log_second_disk(const WireMessage& wire);
 
   const HttpOptions options_;
+  const PeerTimeouts timeouts_;
   const std::shared_ptr<NodeNames> names_;
   SinkGate gate_;
   ExchangeTable exchanges_;
@@ -93,4 +94,4 @@ class HttpTransport final : public Transport, private PeerSenderHost {
   std::string problem_;                 // why start() failed
 };
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

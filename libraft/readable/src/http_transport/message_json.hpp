@@ -8,13 +8,13 @@
 #include <libraft/message.hpp>
 
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <variant>
 #include <vector>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 /// A message, and what the sender adds to it.
 struct WireMessage {
@@ -31,8 +31,8 @@ struct WireMessage {
 
 /// Why a body was refused.
 struct MessageRefused {
-  std::string word;  ///< malformed, unsupported_version or unknown_kind
-  std::string sentence;
+  std::string word = "malformed";  ///< or unsupported_version or unknown_kind
+  std::string sentence = {};
 };
 
 /// The path for a request. Votes and pre-votes share a path.
@@ -42,8 +42,8 @@ struct MessageRefused {
 [[nodiscard]] std::optional<std::string> write_message(const WireMessage& wire, const NodeNames& names);
 
 /// Reads the request that was posted to `path`.
-[[nodiscard]] std::variant<WireMessage, MessageRefused> read_request(std::string_view path, std::string_view body);
+[[nodiscard]] std::expected<WireMessage, MessageRefused> read_request(std::string_view path, std::string_view body);
 /// Reads the reply to `request`.
-[[nodiscard]] std::variant<WireMessage, MessageRefused> read_reply(const MessageBody& request, std::string_view body);
+[[nodiscard]] std::expected<WireMessage, MessageRefused> read_reply(const MessageBody& request, std::string_view body);
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -11,25 +11,19 @@
 #include <utility>
 #include <vector>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 using json::Fields;
-using Outcome = std::variant<WireMessage, MessageRefused>;
+using Read = std::expected<WireMessage, MessageRefused>;
 
 // Names and URLs stay in memory, so their length is limited.
 constexpr std::size_t kTextBytesMax = 1024;
 
-/// The error for a body.
-struct Trouble {
-  std::string word = "malformed";
-  std::string sentence;
-};
-
 /// Reads the members of a body. Stores the first error in `trouble`; the caller then ignores the result.
 class BodyReader {
  public:
-  BodyReader(Fields& in, Trouble& trouble) : in_(in), trouble_(trouble) {}
+  BodyReader(Fields& in, MessageRefused& trouble) : in_(in), trouble_(trouble) {}
 
   WireMessage head() {
     WireMessage wire;
@@ -85,7 +79,7 @@ class BodyReader {
     InstallSnapshot body;
     body.term = term();
     body.meta.last = log_id("lastIncludedIndex", "lastIncludedTerm");
-    body.meta.configuration = read_configuration(in_);
+    body.meta.configuration = readable::read_configuration(in_);
     body.meta.size = in_.u64("size");
     read_digest(body.meta.digest);
     body.offset = in_.u64("offset");
@@ -183,7 +177,7 @@ class BodyReader {
     Entry entry;
     entry.id.index.value = in.u64("index");
     entry.id.term.value = in.u64("term");
-    if (!read_content(in, entry)) trouble_.word = "unknown_kind";
+    if (!readable::read_content(in, entry)) trouble_.word = "unknown_kind";
     return entry;
   }
 
@@ -200,39 +194,38 @@ class BodyReader {
   }
 
   Fields& in_;
-  Trouble& trouble_;
+  MessageRefused& trouble_;
   NodeId from_;
 };
 
 /// Reads the common members, and the others with `read_body`.
 template <class ReadBody>
-Outcome read_message(std::string_view text, const ReadBody& read_body) {
-  Trouble trouble;
+Read read_message(std::string_view text, const ReadBody& read_body) {
+  MessageRefused trouble;
   // No message has fewer than eight bytes for each value. A denser text would need forty times its size.
   json::ReadLimits limits;
   limits.values_max = std::min(limits.values_max, 1024 + text.size() / 8);
   const std::optional<json::Value> value = json::parse(text, trouble.sentence, limits);
-  if (!value) return MessageRefused{trouble.word, trouble.sentence};
+  if (!value) return std::unexpected(trouble);
   Fields in(*value, trouble.sentence);
   const std::uint64_t version = in.u64("version");
-  if (in.ok() && (version < kBaseClusterVersion || version > kNewestClusterVersion)) {
+  if (in.ok() && (version < kUnsetClusterVersion || version > kNewestClusterVersion)) {
     trouble.word = "unsupported_version";
     in.fail("version", std::to_string(version) + " is unknown; this release only reads " +
-                           std::to_string(kBaseClusterVersion) + " to " + std::to_string(kNewestClusterVersion));
+                           std::to_string(kUnsetClusterVersion) + " to " + std::to_string(kNewestClusterVersion));
   }
-  if (!in.ok()) return MessageRefused{trouble.word, trouble.sentence};
+  if (!in.ok()) return std::unexpected(trouble);
   BodyReader reader(in, trouble);
   WireMessage wire = reader.head();
   wire.message.body = read_body(reader);
-  if (version < kNotesClusterVersion && in.has("note")) in.fail("note", "needs a newer `version`");
   wire.message.note = reader.note();
-  if (!in.ok()) return MessageRefused{trouble.word, trouble.sentence};
+  if (!in.ok()) return std::unexpected(trouble);
   return wire;
 }
 
 }  // namespace
 
-Outcome read_request(std::string_view path, std::string_view body) {
+Read read_request(std::string_view path, std::string_view body) {
   return read_message(body, [path](BodyReader& reader) -> MessageBody {
     if (path == "/raft/appendentries") return reader.append_entries();
     if (path == "/raft/requestvote") return reader.vote();
@@ -242,10 +235,10 @@ Outcome read_request(std::string_view path, std::string_view body) {
   });
 }
 
-Outcome read_reply(const MessageBody& request, std::string_view body) {
+Read read_reply(const MessageBody& request, std::string_view body) {
   return read_message(body, [&request](BodyReader& reader) {
     return std::visit([&reader](const auto& asked) { return reader.reply_to(asked); }, request);
   });
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

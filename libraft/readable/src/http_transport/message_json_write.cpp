@@ -1,3 +1,4 @@
+#include "codec/old_versions.hpp"
 #include "http_transport/message_json.hpp"
 #include "http_transport/wire_names.hpp"
 #include "json/base64.hpp"
@@ -10,7 +11,7 @@
 #include <cstdint>
 #include <vector>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 using json::Writer;
@@ -44,7 +45,7 @@ class BodyWriter {
   void operator()(const InstallSnapshot& body) {
     term(body.term).member("leaderId", wire_name(names_, wire_.message.route.from));
     write_last(body.meta.last);
-    write_configuration(out_, body.meta.configuration, names_);
+    readable::write_configuration(out_, body.meta.configuration, names_);
     out_.member("size", body.meta.size);
     out_.key("digest").begin_array();
     for (const std::uint64_t half : body.meta.digest) out_.string(to_hex(half));
@@ -81,7 +82,7 @@ class BodyWriter {
 
   void write_entry(const Entry& entry) {
     out_.begin_object().member("index", entry.id.index.value).member("term", entry.id.term.value);
-    write_content(out_, entry, names_);
+    readable::write_content(out_, entry, names_);
     out_.end_object();
   }
 
@@ -118,7 +119,7 @@ namespace {
 
 /// Returns the oldest version that can express the message.
 std::uint64_t version_of(const Message& message) {
-  std::uint32_t version = message.note.empty() ? kBaseClusterVersion : kNotesClusterVersion;
+  std::uint32_t version = message.note.empty() ? kUnsetClusterVersion : codec::kNotesVersion;
   if (const auto* chunk = std::get_if<InstallSnapshot>(&message.body)) {
     version = std::max(version, chunk->meta.configuration.value.versions.cluster);
   } else if (const auto* append = std::get_if<AppendEntries>(&message.body)) {
@@ -153,4 +154,4 @@ std::optional<std::string> write_message(const WireMessage& wire, const NodeName
   return out.end_object().take();
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 constexpr std::size_t kMessageOverheadBytes = 256;
@@ -100,4 +100,4 @@ void PeerQueue::close() noexcept {
   changed_.notify_all();
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -10,7 +10,7 @@
 #include <mutex>
 #include <optional>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 /// The lanes to a peer. They use different connections, so that nothing ever delays votes and heartbeats.
 enum class Lane {
@@ -71,4 +71,4 @@ class PeerQueue {
   bool is_closed_ = false;
 };
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -1,6 +1,7 @@
 #include "http_transport/peer_sender.hpp"
 
 #include "http_transport/message_json.hpp"
+#include "platform/condition.hpp"
 #include "platform/http_client.hpp"
 #include "platform/signals.hpp"
 
@@ -8,12 +9,11 @@
 
 #include <algorithm>
 #include <atomic>
-#include <condition_variable>
 #include <mutex>
 #include <thread>
 #include <utility>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 using Clock = std::chrono::steady_clock;
@@ -63,7 +63,7 @@ class PeerSender::Worker {
       lock.unlock();
       if (client_) client_->stop();
       lock.lock();
-      ended_.wait_for(lock, kInterruptInterval, [this] { return is_ended_.load(); });
+      ended_.timed_wait(lock, kInterruptInterval, [this] { return is_ended_.load(); });
     }
     thread_.join();
   }
@@ -141,7 +141,7 @@ class PeerSender::Worker {
   std::string authority_;                  // host:port from the URL
   std::optional<httplib::Client> client_;  // nullopt if the URL is invalid
   std::mutex mutex_;
-  std::condition_variable ended_;
+  platform::Condition ended_;
   std::atomic<bool> is_ended_ = false;  // changed under mutex_
   std::atomic<bool> is_stopping_ = false;
   std::thread thread_;
@@ -197,4 +197,4 @@ void PeerSender::experience(bool reached) {
   host_.peer_changed(peer_, reached ? PeerEvent::reachable : PeerEvent::unreachable);
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

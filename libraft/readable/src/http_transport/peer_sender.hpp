@@ -15,7 +15,7 @@
 #include <string_view>
 #include <vector>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 /// The functions that a PeerSender calls, from its own threads.
 struct PeerSenderHost {
@@ -80,4 +80,4 @@ class PeerSender {
   std::vector<std::unique_ptr<Worker>> workers_;  // destroyed before the queues
 };
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

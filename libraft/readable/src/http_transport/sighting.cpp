@@ -9,7 +9,7 @@
 #include <algorithm>
 #include <cstdlib>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 /// Compares two URLs of nodes, and takes localhost for 127.0.0.1.
@@ -33,8 +33,6 @@ std::string own_name_in(const SearchOptions& options, const json::Value& member)
     return listed == candidate || listed == fmt::format("{:016x}", node_id_of(candidate).value);
   };
   if (is_named(options.self.name)) return options.self.name;
-  if (name.empty())
-    return shown == options.display_name ? options.self.name : "";  // release 0.1.0 has only display names
   // Nodes on different machines may have the same port, so the other name alone proves nothing.
   const bool is_this_node =
       shown == options.display_name || is_same_url(text_in(member, "raftUrl"), options.self.raft_url);
@@ -75,4 +73,4 @@ std::string text_in(const json::Value& body, std::string_view name) {
   return text == nullptr ? std::string() : *text;
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

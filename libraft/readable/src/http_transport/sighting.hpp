@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 /// Interprets the pages /raft/members and /raft/status of another node. Returns nullopt if they name no cluster.
 [[nodiscard]] std::optional<Sighting> read_sighting(const SearchOptions& options, std::string_view members_page,
@@ -17,4 +17,4 @@ namespace libraft::readable {
 /// Returns a member of an object, or an empty text if it is missing or not a string.
 [[nodiscard]] std::string text_in(const json::Value& body, std::string_view name);
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -7,7 +7,7 @@
 #include <mutex>
 #include <string_view>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 /// Invariant: after close() has returned, no call into the sink runs or begins until the next open().
 class SinkGate {
@@ -58,4 +58,4 @@ class SinkGate {
   int calls_ = 0;
 };
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 std::string wire_name(const NodeNames& names, NodeId id) {
   std::string name = names.name(id);
@@ -18,4 +18,4 @@ NodeId id_on_wire(std::string_view name) {
   return name.empty() ? NodeId{} : node_id_of(name);
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

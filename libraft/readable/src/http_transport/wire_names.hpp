@@ -10,10 +10,10 @@
 #include <string>
 #include <string_view>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 [[nodiscard]] std::string wire_name(const NodeNames& names, NodeId id);
 /// Reads the output of wire_name(). An empty name is no node.
 [[nodiscard]] NodeId id_on_wire(std::string_view name);
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -11,7 +11,7 @@
 #include <string>
 #include <string_view>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 /// @addtogroup http
 /// @{
@@ -36,4 +36,4 @@ using Rewording = std::function<std::string(std::string_view line)>;
 
 /// @}
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

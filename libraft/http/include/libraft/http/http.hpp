@@ -1,4 +1,4 @@
-// Includes all of the library libraft::http, and names its namespace after it.
+// Includes all of the library libraft::http.
 #pragma once
 
 #include <libraft/http/event_log.hpp>
@@ -11,13 +11,3 @@
 #include <libraft/http/settings.hpp>
 #include <libraft/http/typed_input.hpp>
 #include <libraft/http/url.hpp>
-
-namespace libraft {
-
-/// Another name for libraft::readable: write `libraft::http::HttpServer`.
-///
-/// Only this header declares it. After `using namespace libraft`, it would collide with a program's own `http`, such as
-/// that of Boost.Beast. Such a program includes the single headers.
-namespace http = readable;
-
-}  // namespace libraft

@@ -6,7 +6,6 @@
 #include <libraft/logger.hpp>
 #include <libraft/tls.hpp>
 
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -19,7 +18,11 @@
 #include <utility>
 #include <vector>
 
-namespace libraft::readable {
+namespace libraft::http {
+
+/// @cond
+struct ConnectionLimits;
+/// @endcond
 
 /// @addtogroup http
 /// @{
@@ -126,19 +129,12 @@ struct HttpServerOptions {
   std::size_t body_bytes_max = 8u << 20;
   /// The maximum size of all bodies in memory together. When it is reached, requests with more than 16 KiB get 503.
   std::size_t bodies_bytes_max = 256u << 20;
-  std::size_t head_bytes_max = 32u << 10;  ///< the maximum size of the request line and the headers in bytes
   /// The maximum number of connections. Further clients get 503, except on routes with priority. Connections use at
   /// most half of the file descriptors that the system allows this process, so the maximum can be lower.
   std::size_t connections_max = 8192;
   /// How many blocking handlers may run at the same time. Further requests get 503, and so does a request for which the
   /// system refuses a thread.
   std::size_t threads_max = 256;
-  std::chrono::milliseconds idle_timeout{5000};  ///< the longest time between two requests on a connection
-  std::chrono::milliseconds crowd_idle_timeout{
-      250};  ///< replaces `idle_timeout` while more than half of `connections_max` are open
-  std::chrono::milliseconds head_timeout{5000};    ///< the longest time to receive the head of a request
-  std::chrono::milliseconds body_timeout{30000};   ///< the longest time to receive a body
-  std::chrono::milliseconds write_timeout{10000};  ///< the longest time to send a reply
   /// Web pages from these origins may send changes, for example through a reverse proxy. Scheme, host and port must be
   /// those in the address bar of the browser. Make the list with parse_origins(). The server adds no CORS headers.
   std::vector<NodeUrl> allowed_origins = {};
@@ -154,6 +150,9 @@ struct HttpServerOptions {
   ///
   /// With 128 MiB, the bodies, the replies and the queues of a node fit into 1 GiB.
   std::size_t replies_bytes_max = 128u << 20;
+  /// @cond
+  std::shared_ptr<const ConnectionLimits> limits = {};  // private; http_transport_server() sets it
+  /// @endcond
 };
 
 /// A strict HTTP server with limits.
@@ -169,7 +168,10 @@ struct HttpServerOptions {
 /// and HttpServerOptions::allowed_origins). If it did not read a request to its end, it closes the connection after the
 /// reply.
 ///
-/// An exception in a handler, or a failed allocation, ends only its request: with an error if there is memory for one.
+/// A head may have 32 KiB. A client has 5 s for the head, 30 s for the body, and 10 s to read the reply. An idle
+/// connection ends after 5 s, or after 250 ms while more than half of HttpServerOptions::connections_max are open.
+///
+/// An exception in a handler ends only its request, with status 500.
 ///
 /// **Threads.** Connections and non-blocking handlers run on the threads that all nodes of the process share. Each
 /// blocking handler needs another thread while it runs, which is never one of those. Call route() before start(). Do
@@ -213,4 +215,4 @@ class LIBRAFT_EXPORT HttpServer {
 
 /// @}
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

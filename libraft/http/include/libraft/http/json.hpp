@@ -2,6 +2,7 @@
 #pragma once
 
 #include <libraft/export.hpp>
+#include <libraft/http/namespace.hpp>
 
 #include <concepts>
 #include <cstddef>
@@ -31,7 +32,7 @@
 /// out.begin_object().member("ok", true).member("term", 5u).end_object();
 /// send(out.take().value());
 /// ```
-namespace libraft::readable::json {
+namespace libraft::http::json {
 
 /// @addtogroup http
 /// @{
@@ -174,4 +175,4 @@ class LIBRAFT_EXPORT Writer {
 
 /// @}
 
-}  // namespace libraft::readable::json
+}  // namespace libraft::http::json

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 /// @addtogroup http
 /// @{
@@ -73,4 +73,4 @@ struct LIBRAFT_EXPORT MemberAddresses {
 
 /// @}
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <libraft/export.hpp>
+#include <libraft/http/namespace.hpp>
 #include <libraft/types.hpp>
 
 #include <map>
@@ -11,7 +12,7 @@
 #include <string_view>
 
 /// Tools for human-readable files and messages: names, JSON and HTTP.
-namespace libraft::readable {
+namespace libraft::http {
 
 /// @addtogroup http
 /// @{
@@ -37,7 +38,7 @@ struct NodeCard {
 /// names in place of the numbers.
 ///
 /// ```cpp
-/// auto names = std::make_shared<libraft::readable::NodeNames>();
+/// auto names = std::make_shared<libraft::http::NodeNames>();
 /// for (const char* name : {"orders-1", "orders-2", "orders-3"}) names->add(node_id_of(name), name);
 /// ```
 ///
@@ -69,4 +70,4 @@ class LIBRAFT_EXPORT NodeNames {
 
 /// @}
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -7,7 +7,7 @@
 
 #include <optional>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 /// Sets ReadOptions::consistency from the parameter `consistency`, which is `local` or `linearizable`, or
 /// ReadOptions::max_age from `maxAgeMs`, a whole number of milliseconds. With `maxAgeMs=0`, the read is linearizable.
@@ -19,4 +19,4 @@ namespace libraft::readable {
 [[nodiscard]] LIBRAFT_EXPORT std::optional<HttpReply> read_consistency(const HttpRequest& request,
                                                                        ReadOptions& options);
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

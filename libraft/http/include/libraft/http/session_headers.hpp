@@ -5,7 +5,7 @@
 #include <libraft/http/http_server.hpp>
 #include <libraft/options.hpp>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 /// Sets SubmitOptions::client, SubmitOptions::sequence and SubmitOptions::since from the headers `X-Client-Id`,
 /// `X-Request-Seq` and `X-Request-Since`. A request may have none of them, the first two, or all.
@@ -14,4 +14,4 @@ namespace libraft::readable {
 /// @ingroup http
 [[nodiscard]] LIBRAFT_EXPORT bool read_session_headers(const HttpRequest& request, SubmitOptions& options);
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 /// @addtogroup http
 /// @{
@@ -81,4 +81,4 @@ class LIBRAFT_EXPORT Settings {
 
 /// @}
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 /// @addtogroup http
 /// @{
@@ -50,4 +50,4 @@ namespace libraft::readable {
 
 /// @}
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -2,13 +2,14 @@
 #pragma once
 
 #include <libraft/export.hpp>
+#include <libraft/http/namespace.hpp>
 
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 /// @addtogroup http
 /// @{
@@ -39,4 +40,4 @@ struct NodeUrl {
 
 /// @}
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

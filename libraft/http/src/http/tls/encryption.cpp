@@ -14,7 +14,7 @@
 #include <string_view>
 #include <utility>
 
-namespace libraft::readable {
+namespace libraft::http {
 namespace {
 
 tls::Use use_of(const HttpServerOptions& options) {
@@ -107,14 +107,15 @@ std::unique_ptr<TlsSession> OpenSslAcceptor::session_on(asio::ip::tcp::socket& s
 
 }  // namespace
 
-std::unique_ptr<TlsAcceptor> tls_acceptor(const HttpServerOptions& options, std::string& problem) {
+Expected<std::unique_ptr<TlsAcceptor>> tls_acceptor(const HttpServerOptions& options) {
   if (options.tls->ca.empty() && !options.allow_anonymous) {
-    problem = "`tls.ca` is empty. Set it to admit only clients with a certificate, or set `allow_anonymous`";
-    return nullptr;
+    return failed(errc::invalid_options,
+                  "`tls.ca` is empty. Set it to admit only clients with a certificate, or set `allow_anonymous`");
   }
   auto acceptor = std::make_unique<OpenSslAcceptor>(options);
-  problem = acceptor->credentials.load();
-  return problem.empty() ? std::move(acceptor) : nullptr;
+  std::string problem = acceptor->credentials.load();
+  if (!problem.empty()) return failed(errc::invalid_options, std::move(problem));
+  return acceptor;
 }
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

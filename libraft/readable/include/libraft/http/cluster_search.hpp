@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-namespace libraft::readable {
+namespace libraft::http {
 
 /// @addtogroup readable
 /// @{
@@ -79,4 +79,4 @@ class LIBRAFT_EXPORT ClusterSearch {
 
 /// @}
 
-}  // namespace libraft::readable
+}  // namespace libraft::http

@@ -6,7 +6,6 @@
 #include <libraft/http/node_names.hpp>
 #include <libraft/transport.hpp>
 
-#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -16,21 +15,16 @@ namespace libraft {
 /// @addtogroup readable
 /// @{
 
-/// The options of http_transport(). Use the same timeouts on all members.
+/// The options of http_transport().
 struct HttpOptions {
   /// The address on which this node receives messages, for example "10.0.0.1:7000" or "[::1]:7000".
   std::string listen = {};
   /// Receives the messages instead of `listen`, so that your program can serve other paths on the same port. Create it
   /// with http_transport_server(). Start it before the node, and stop it before you destroy the node.
-  readable::HttpServer* server = nullptr;
+  http::HttpServer* server = nullptr;
   /// The names of the nodes, which the messages then show instead of the ids. The messages also carry the display name
   /// and the client URL of their sender. The transport stores those of the peers here.
-  std::shared_ptr<readable::NodeNames> names = nullptr;
-
-  std::chrono::milliseconds connect_timeout{500};   ///< the longest time to connect to a peer
-  std::chrono::milliseconds control_timeout{1500};  ///< the longest wait for the reply to a small message
-  /// The longest wait for the reply to entries, a part of a snapshot or a note, for which the peer needs its disk.
-  std::chrono::milliseconds bulk_timeout{5000};
+  std::shared_ptr<http::NodeNames> names = nullptr;
 };
 
 /// Creates a transport that sends messages as JSON over HTTP.
@@ -48,7 +42,7 @@ struct HttpOptions {
 [[nodiscard]] LIBRAFT_EXPORT std::unique_ptr<Transport> http_transport(HttpOptions options);
 
 /// Returns the options of a server that can receive messages. See HttpOptions::server.
-[[nodiscard]] LIBRAFT_EXPORT readable::HttpServerOptions http_transport_server(std::string address, std::uint16_t port);
+[[nodiscard]] LIBRAFT_EXPORT http::HttpServerOptions http_transport_server(std::string address, std::uint16_t port);
 
 /// @}
 
