@@ -17,7 +17,7 @@ namespace libraft {
 struct LocalNetworkOptions {
   /// Encodes and decodes each message, as a real network does. This is slower but finds more errors in a test.
   bool encode_messages = false;
-  TransportLimits limits;  ///< the limits of each endpoint
+  TransportLimits limits = {};  ///< the limits of each endpoint
 };
 
 /// Connects nodes within one process. Use it for tests and examples, and to interrupt connections on purpose.

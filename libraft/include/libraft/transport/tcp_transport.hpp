@@ -45,10 +45,6 @@ struct TcpOptions {
   ///
   /// With 3 s, a short interruption of the network does not cost a connection.
   Duration silence_max = std::chrono::seconds(3);
-  /// The longest pause between two attempts to connect to a peer. The first pauses are shorter.
-  ///
-  /// With 1 s, the attempts cost almost nothing, and a peer that returns is found soon.
-  Duration reconnect_pause_max = std::chrono::seconds(1);
   /// The maximum size in bytes of the commands or the snapshot data in one message. Use the same value on all nodes.
   ///
   /// 16 MiB is far above the messages of a node with default options. It limits the memory that a peer can claim.

@@ -18,9 +18,10 @@ std::string problem_of_files(const TlsFiles& files, tls::Use::Kind kind, const s
   tls::Pem pem;
   std::string problem = tls::read_certificate_and_key(use, pem);
   if (problem.empty()) problem = tls::read_authorities(use, pem);
-  const auto context = problem.empty() ? tls::make_context(use, std::move(pem), problem) : nullptr;
-  if (!context) return problem;
-  const auto flaws = tls::flaws_of(*context, use);
+  if (!problem.empty()) return problem;
+  const auto context = tls::make_context(use, std::move(pem));
+  if (!context) return context.error().reason;
+  const auto flaws = tls::flaws_of(**context, use);
   return flaws.empty() ? std::string() : flaws.begin()->second;
 }
 

@@ -116,13 +116,14 @@ void find_flaws(Context& context, const Use& use) {
 
 }  // namespace
 
-std::shared_ptr<Context> make_context(const Use& use, Pem pem, std::string& problem) {
+Expected<std::shared_ptr<Context>> make_context(const Use& use, Pem pem) {
   auto context = std::make_shared<Context>();
   context->pem = std::move(pem);
-  problem = load_pem(*context, use);
+  std::string problem = load_pem(*context, use);
   if (problem.empty()) find_flaws(*context, use);
   ERR_clear_error();
-  return problem.empty() ? context : nullptr;
+  if (!problem.empty()) return failed(errc::invalid_options, std::move(problem));
+  return context;
 }
 
 std::map<Flaw, std::string> flaws_of(const Context& context, const Use& use) {

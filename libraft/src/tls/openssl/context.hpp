@@ -1,6 +1,7 @@
 // Context: the TLS files of one port as they were at one time, and what the other side would object to.
 #pragma once
 
+#include "base/expected.hpp"
 #include "tls/openssl/loading.hpp"
 
 #include <libraft/tls.hpp>
@@ -55,8 +56,8 @@ struct Context {
   std::atomic<bool> is_replaced{false};       ///< tells open connections to verify the other side again
 };
 
-/// Returns null if the contents are malformed or do not belong together. `problem` then says why.
-[[nodiscard]] std::shared_ptr<Context> make_context(const Use& use, Pem pem, std::string& problem);
+/// Fails if the contents are malformed or do not belong together.
+[[nodiscard]] Expected<std::shared_ptr<Context>> make_context(const Use& use, Pem pem);
 /// Returns why the other side would refuse the certificate now, each with a sentence.
 [[nodiscard]] std::map<Flaw, std::string> flaws_of(const Context& context, const Use& use);
 

@@ -58,8 +58,10 @@ std::string Renewal::add(Port& port) {
     if (pem.ca.empty() && other->use.files.ca == port.use.files.ca) pem.ca = other->context->pem.ca;
   }
   if (problem.empty() && pem.ca.empty()) problem = read_authorities(port.use, pem);
-  if (problem.empty()) port.context = make_context(port.use, std::move(pem), problem);
   if (!problem.empty()) return problem;
+  const auto context = make_context(port.use, std::move(pem));
+  if (!context) return context.error().reason;
+  port.context = *context;
   stamps_.merge(added);
   ports_.push_back(&port);
   return {};
@@ -168,10 +170,10 @@ std::string Renewal::switch_to(const Pem& own, std::vector<Pem> pems) {
   std::vector<std::shared_ptr<Context>> contexts;
   for (std::size_t i = 0; i < ports_.size(); ++i) {
     const Port& port = *ports_[i];
-    std::string problem;
-    contexts.push_back(make_context(port.use, {own.certificate, own.key, std::move(pems[i].ca)}, problem));
-    if (problem.empty()) problem = added_flaw(port.use, *port.context, *contexts.back());
-    if (!problem.empty()) return problem;
+    const auto context = make_context(port.use, {own.certificate, own.key, std::move(pems[i].ca)});
+    if (!context) return context.error().reason;
+    if (std::string flaw = added_flaw(port.use, *port.context, **context); !flaw.empty()) return flaw;
+    contexts.push_back(*context);
   }
   const std::lock_guard lock(mutex_);
   for (std::size_t i = 0; i < ports_.size(); ++i) {

@@ -39,7 +39,6 @@ class Renewal {
 
   /// Gives `port` a context, or returns why that is impossible. Flaws are no obstacle. Blocks on files.
   [[nodiscard]] std::string add(Port& port);
-  /// Allocates nothing, so a destructor may call it.
   void remove(Port& port);
   /// Takes over the files if they have changed. Blocks on them.
   void look_for_changes();

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <bit>
 #include <iterator>
-#include <new>
 #include <utility>
 
 namespace libraft::transport {
@@ -39,11 +38,7 @@ Bytes BufferPool::share(std::string buffer) {
 void BufferPool::put(std::string buffer) noexcept {
   buffer.clear();
   const std::lock_guard lock(mutex_);
-  try {
-    unused_bytes_ += unused_.emplace_back(std::move(buffer)).capacity();
-  } catch (const std::bad_alloc&) {
-    return;
-  }
+  unused_bytes_ += unused_.emplace_back(std::move(buffer)).capacity();
   while (unused_bytes_ > kBytesMax) {
     unused_bytes_ -= unused_.front().capacity();
     unused_.pop_front();

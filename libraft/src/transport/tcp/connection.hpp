@@ -56,8 +56,7 @@ struct Shared {
     try {
       part();
     } catch (...) {
-      const std::string line = base::exception_text("the transport continues after an exception: ");
-      base::with_retries([&] { sink.log(LogLevel::error, line); });
+      sink.log(LogLevel::error, base::exception_text("the transport continues after an exception: "));
     }
   }
 

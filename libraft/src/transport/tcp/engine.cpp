@@ -15,7 +15,6 @@ std::string problem_of(const TcpOptions& options) {
     return fmt::format("`greeting` has {} bytes. It may have {}", options.greeting.size(), kGreetingBytesMax);
   }
   if (options.silence_max < std::chrono::milliseconds(1)) return "`silence_max` must be at least 1 ms";
-  if (options.reconnect_pause_max < std::chrono::milliseconds(1)) return "`reconnect_pause_max` must be at least 1 ms";
   if (options.message_bytes_max == 0 || options.message_bytes_max > kMessageBytesMax) {
     return "`message_bytes_max` must be at least 1 and at most 1 GiB";
   }
@@ -30,14 +29,12 @@ Engine::Engine(std::shared_ptr<threads::ThreadPool> pool, const asio::any_io_exe
                const TcpOptions& options, MessageSink& sink)
     : pool_(std::move(pool)), shared_{*pool_, strand, self, options, sink, {}, {}} {}
 
-std::error_code Engine::open(Port& port, std::string& problem) {
+Expected<> Engine::open(Port& port) {
   const threads::ThreadPool::Blocking blocking;  // on files and names
-  shared_.streams =
-      shared_.options.tls ? tls_streams(shared_.options, shared_.self.node, shared_.sink, problem) : plain_streams();
-  if (!shared_.streams) return errc::invalid_options;
-  if (const std::error_code error = port.listen(problem)) return error;
-  begin_use();
-  return {};
+  auto streams = shared_.options.tls ? tls_streams(shared_.options, shared_.self.node, shared_.sink) : plain_streams();
+  if (!streams) return std::unexpected(std::move(streams).error());
+  shared_.streams = *std::move(streams);
+  return port.listen().transform([this] { begin_use(); });
 }
 
 void Engine::open_beside(const Engine& other) {

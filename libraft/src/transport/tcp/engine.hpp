@@ -27,8 +27,8 @@ class Engine {
   [[nodiscard]] Shared& shared() { return shared_; }
   [[nodiscard]] const Streams& streams() const { return *shared_.streams; }
 
-  /// Loads the certificates and opens `port`. If that fails, `problem` says what to do.
-  [[nodiscard]] std::error_code open(Port& port, std::string& problem);
+  /// Loads the certificates and opens `port`.
+  [[nodiscard]] Expected<> open(Port& port);
   /// Uses the certificates of an open engine instead.
   void open_beside(const Engine& other);
   /// Lets the open `port` accept connections.

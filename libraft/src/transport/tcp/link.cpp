@@ -1,5 +1,4 @@
 #include "transport/tcp/link.hpp"
-#include "base/memory/retry.hpp"
 #include "base/peer_address.hpp"
 
 #include <fmt/format.h>
@@ -13,6 +12,8 @@ namespace libraft::transport {
 namespace {
 
 constexpr std::chrono::milliseconds kFirstPause{20};
+/// The attempts then cost almost nothing, and a peer that returns is found soon.
+constexpr std::chrono::seconds kPauseMax{1};
 
 }  // namespace
 
@@ -26,7 +27,7 @@ Link::Link(Shared& shared, Listener& listener, NameLookup& name, Peer peer)
       random_(static_cast<std::minstd_rand::result_type>(shared.self.incarnation.value ^ peer_.id.value)) {}
 
 void Link::start() {
-  connection_ = base::with_retries([this] { return std::make_shared<Connection>(shared_, *this, peer_.id); });
+  connection_ = std::make_shared<Connection>(shared_, *this, peer_.id);
   dial();
 }
 
@@ -61,10 +62,8 @@ void Link::dial() try {
   timer_.expires_after(shared_.options.silence_max);
   timer_.async_wait([self = shared_from_this(), attempt](std::error_code error) {
     if (error || attempt != self->attempt_) return;
-    self->connection_->end(base::with_retries([&self] {
-      if (self->phase_ != Phase::looking_up) return Problem{"it does not answer"};
-      return Problem{"the look-up of its name is slow, and goes on. Check the name servers", true};
-    }));
+    if (self->phase_ != Phase::looking_up) return self->connection_->end({"it does not answer"});
+    self->connection_->end({"the look-up of its name is slow, and goes on. Check the name servers", true});
   });
   std::error_code is_name;
   const auto ip = asio::ip::make_address(address->host, is_name);
@@ -107,13 +106,11 @@ void Link::on_end(Connection& connection, const Problem& problem) {
   const std::uint64_t attempt = attempt_;
   const bool has_lasted = connection.was_open() && std::chrono::steady_clock::now() - opened_ >= kLasting;
   if (has_lasted) failures_ = 0;
-  connection_ = base::with_retries([this] { return std::make_shared<Connection>(shared_, *this, peer_.id); });
+  connection_ = std::make_shared<Connection>(shared_, *this, peer_.id);
   phase_ = Phase::pausing;
   timer_.expires_after(next_pause());
-  base::with_retries([&] {
-    timer_.async_wait([self = shared_from_this(), attempt](std::error_code error) {
-      if (!error && attempt == self->attempt_) self->dial();
-    });
+  timer_.async_wait([self = shared_from_this(), attempt](std::error_code error) {
+    if (!error && attempt == self->attempt_) self->dial();
   });
   listener_.on_link_failed(problem);
 }
@@ -121,8 +118,7 @@ void Link::on_end(Connection& connection, const Problem& problem) {
 /// Doubles the pause after each failure. The random part keeps nodes from dialling in step.
 std::chrono::nanoseconds Link::next_pause() {
   constexpr int kDoublingsMax = 16;
-  const Duration whole =
-      std::min<Duration>(kFirstPause * (1 << std::min(failures_, kDoublingsMax)), shared_.options.reconnect_pause_max);
+  const Duration whole = std::min<Duration>(kFirstPause * (1 << std::min(failures_, kDoublingsMax)), kPauseMax);
   ++failures_;
   return whole / 2 + whole / 2 * static_cast<int>(random_() % 1024) / 1024;
 }

@@ -1,6 +1,5 @@
 #include "transport/tcp/name_lookup.hpp"
 
-#include "base/memory/retry.hpp"
 #include "platform/socket_api.hpp"
 #include "platform/sockets.hpp"
 
@@ -37,12 +36,12 @@ NameLookup::~NameLookup() {
 void NameLookup::refresh(const HostAndPort& name) {
   if (is_running_) return;
   const auto work = [mailbox = mailbox_, name] {
-    Found found = base::with_retries([&name] { return look_up(name); });
+    Found found = look_up(name);
     const std::lock_guard lock(mailbox->mutex);
     if (mailbox->owner == nullptr) return;
     Shared& shared = mailbox->owner->shared_;
     shared.pool.schedule(shared.executor, [mailbox, &shared, in_use = shared.in_use, found = std::move(found)] {
-      if (mailbox->owner != nullptr) shared.guard([&] { base::with_retries([&] { mailbox->owner->take(found); }); });
+      if (mailbox->owner != nullptr) shared.guard([&] { mailbox->owner->take(found); });
     });
   };
   try {

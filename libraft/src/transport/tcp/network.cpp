@@ -10,7 +10,7 @@ Network::Network(Shared& shared)
       frames_(shared.options.message_bytes_max),
       port_(shared,
             [this](NodeId visitor) {
-              if (const auto peer = peers_.find(visitor); peer != peers_.end()) peer->second->hurry();
+              if (const auto peer = peers_.find(visitor); peer != peers_.end() && peer->second) peer->second->hurry();
             },
             {.visitors = std::make_shared<Visitors>(shared.options.incoming_connections_max, false)}) {}
 

@@ -1,6 +1,5 @@
 #include "transport/tcp/port.hpp"
 
-#include "base/memory/retry.hpp"
 #include "platform/sockets.hpp"
 
 #include <libraft/error.hpp>
@@ -57,27 +56,26 @@ std::size_t Port::shard_for(const Message& message, PeerLinks* links) const {
   return follows_request(message, own) ? message.route.exchange % sharing_.count : sharing_.number;
 }
 
-std::error_code Port::listen(std::string& problem) {
+Expected<> Port::listen() {
   const std::string& listen = shared_.options.listen;
   const auto address = split_address(listen);
   if (!address) {
-    problem = fmt::format("`listen` is \"{}\". Set it to an address and a port, such as 10.0.0.1:7000", listen);
-    return errc::invalid_options;
+    return failed(errc::invalid_options,
+                  fmt::format("`listen` is \"{}\". Set it to an address and a port, such as 10.0.0.1:7000", listen));
   }
   std::error_code error;
   Tcp::resolver resolver(shared_.executor);
   const auto found = resolver.resolve(address->host, std::to_string(address->port), Tcp::resolver::passive, error);
   if (error || found.empty()) {
-    problem = fmt::format("`listen` is \"{}\", and this name cannot be looked up: {}", listen, error.message());
-    return errc::invalid_options;
+    return failed(errc::invalid_options,
+                  fmt::format("`listen` is \"{}\", and this name cannot be looked up: {}", listen, error.message()));
   }
   const Tcp::endpoint endpoint = *found.begin();
   if (!shared_.allows(endpoint.address())) {
-    problem = fmt::format(
-        "`listen` is \"{}\", which other machines can reach, and there is no TLS. Set `tls`, or `allow_insecure` if "
-        "everyone in the network is trusted, or listen on 127.0.0.1",
-        listen);
-    return errc::invalid_options;
+    return failed(errc::invalid_options,
+                  fmt::format("`listen` is \"{}\", which other machines can reach, and there is no TLS. Set `tls`, or "
+                              "`allow_insecure` if everyone in the network is trusted, or listen on 127.0.0.1",
+                              listen));
   }
   acceptor_.open(endpoint.protocol(), error);
   if (!error) platform::keep_from_children(acceptor_.native_handle());
@@ -90,8 +88,8 @@ std::error_code Port::listen(std::string& problem) {
   if (error) {
     const char* const advice = error == asio::error::address_in_use ? "Stop the other process or choose another port"
                                                                     : "Check that the address belongs to this machine";
-    problem = fmt::format("cannot listen on {}: {}. {}", listen, error.message(), advice);
-    return platform::socket_error(error);
+    return failed(platform::socket_error(error),
+                  fmt::format("cannot listen on {}: {}. {}", listen, error.message(), advice));
   }
   shared_.pool.watch(acceptor_.native_handle());
   shared_.sink.log(LogLevel::info, fmt::format("listens for other nodes on {}", to_string(acceptor_.local_endpoint())));
@@ -109,19 +107,18 @@ void Port::close() {
 void Port::tend() {
   if (!acceptor_.is_open() || !shared_.options.tls) return;
   tend_again_.expires_after(std::chrono::seconds(1));
-  base::with_retries([&] { tend_again_.async_wait([this, in_use = shared_.in_use](std::error_code) { tend(); }); });
+  tend_again_.async_wait([this, in_use = shared_.in_use](std::error_code) { tend(); });
   shared_.guard([this] { shared_.streams->tend(); });
 }
 
-/// It does not use async_accept(), which drops its handler if an allocation fails.
 void Port::accept() {
   if (!acceptor_.is_open()) return;
   bool has_worked = false;
   shared_.guard([&] { has_worked = accept_waiting(); });
   const auto again = [this, in_use = shared_.in_use](std::error_code) { accept(); };
-  if (has_worked) return base::with_retries([&] { acceptor_.async_wait_for_client(again); });
+  if (has_worked) return acceptor_.async_wait_for_client(again);
   accept_again_.expires_after(kAcceptPause);
-  base::with_retries([&] { accept_again_.async_wait(again); });
+  accept_again_.async_wait(again);
 }
 
 bool Port::accept_waiting() {
@@ -150,7 +147,6 @@ void Port::take(Tcp::socket socket) {
     std::error_code ignored;
     return log_refusal(socket.remote_endpoint(ignored), {}, kNoRoom);
   }
-  const base::OnThrow give_back([&] { forget(number); });
   const auto connection = std::make_shared<Connection>(shared_, *this, NodeId{}, number);
   incoming_.emplace(number, connection);
   connection->start(std::move(socket));

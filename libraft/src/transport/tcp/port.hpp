@@ -1,6 +1,7 @@
 // Port: the connections that other nodes make to this node.
 #pragma once
 
+#include "base/expected.hpp"
 #include "platform/acceptor.hpp"
 #include "transport/tcp/peer_links.hpp"
 #include "transport/tcp/visitors.hpp"
@@ -33,8 +34,8 @@ class Port final : public Connection::Owner {
   /// `on_visit` gets each node that has connected. That node is up, so this one can connect to it as well.
   Port(Shared& shared, std::function<void(NodeId)> on_visit, Sharing sharing);
 
-  /// Opens the port. If that fails, `problem` says what to do. Call it first.
-  [[nodiscard]] std::error_code listen(std::string& problem);
+  /// Opens the port. Call it first.
+  [[nodiscard]] Expected<> listen();
   /// Accepts connections from now on.
   void accept();
   /// Takes a connection that was accepted for the executor of this port.

@@ -1,7 +1,6 @@
 // The transport over TCP: checks the options, and hands messages over to its strand.
 #include <libraft/transport/tcp_transport.hpp>
 
-#include "base/memory/retry.hpp"
 #include "transport/tcp/engine.hpp"
 #include "transport/tcp/network.hpp"
 
@@ -27,10 +26,8 @@ class RunningTransport {
     engine_.stop([this] { network_.close(); });
   }
 
-  [[nodiscard]] std::error_code start(std::string& problem) {
-    if (const std::error_code error = engine_.open(network_.port(), problem)) return error;
-    engine_.accept(network_.port());
-    return {};
+  [[nodiscard]] Expected<> start() {
+    return engine_.open(network_.port()).transform([this] { engine_.accept(network_.port()); });
   }
   [[nodiscard]] const transport::Streams& streams() const { return engine_.streams(); }
 
@@ -73,7 +70,7 @@ class RunningTransport {
       peers = std::exchange(new_peers_, std::nullopt);
       taken_.swap(waiting_);
     }
-    if (peers) base::with_retries([&] { network_.set_peers(*peers); });  // the node does not name them again
+    if (peers) network_.set_peers(*peers);
     network_.send(taken_);
     taken_.clear();  // frees the entries
   }
@@ -103,7 +100,10 @@ class TcpTransport final : public Transport {
     if (!problem_.empty()) return errc::invalid_options;
     try {
       auto running = std::make_unique<RunningTransport>(self, options_, sink);
-      if (const std::error_code error = running->start(problem_)) return error;
+      if (const Expected<> started = running->start(); !started) {
+        problem_ = started.error().reason;
+        return started.error().error;
+      }
       running_ = std::move(running);
       return {};
     } catch (const std::system_error& exception) {  // too many threads or open files

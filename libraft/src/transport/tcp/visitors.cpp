@@ -1,7 +1,5 @@
 #include "transport/tcp/visitors.hpp"
 
-#include "base/memory/retry.hpp"
-
 #include <algorithm>
 #include <utility>
 
@@ -9,7 +7,7 @@ namespace libraft::transport {
 
 void Visitors::note_member(NodeId member) {
   const std::lock_guard lock(mutex_);
-  base::with_retries([&] { members_.insert(member); });
+  members_.insert(member);
 }
 
 void Visitors::forget_member(NodeId member) {

@@ -3,9 +3,9 @@
 
 namespace libraft::transport {
 
-std::unique_ptr<Streams> tls_streams(const TcpOptions&, NodeId, MessageSink&, std::string& problem) {
-  problem = "`tls` is set, but this libraft was built without TLS. Build it with OpenSSL and LIBRAFT_TLS=ON";
-  return nullptr;
+Expected<std::unique_ptr<Streams>> tls_streams(const TcpOptions&, NodeId, MessageSink&) {
+  return failed(errc::invalid_options,
+                "`tls` is set, but this libraft was built without TLS. Build it with OpenSSL and LIBRAFT_TLS=ON");
 }
 
 }  // namespace libraft::transport

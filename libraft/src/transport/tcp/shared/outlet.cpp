@@ -22,13 +22,10 @@ bool Outlet::send(GroupId group, std::string_view frame) {
 void Outlet::notify(const Notice& notice) {
   constexpr std::size_t kNoticeBytesMax = 11;
   if (notices_.size() + kNoticeBytesMax > kNoticesBytesMax) has_lost_notices_ = true;
-  const base::OnThrow guard([this] { is_broken_ = true; });
   if (!has_lost_notices_) write_notice(notice, notices_);
 }
 
 void Outlet::feed() {
-  if (is_broken_) return;
-  const base::OnThrow guard([this] { is_broken_ = true; });
   if (!notices_.empty() && has_room()) {
     const Bytes frame = frame_of_notices(std::exchange(notices_, {}));
     stage({&frame, 1});
@@ -47,12 +44,11 @@ void Outlet::clear() {
 
 bool Outlet::has_room() const {
   constexpr std::size_t kWriteBytes = 256u << 10;  // as much as the peer reads at a time
-  return !is_broken_ && connection_.is_open() && connection_.queued_bytes() + staged_.size() < kWriteBytes;
+  return connection_.is_open() && connection_.queued_bytes() + staged_.size() < kWriteBytes;
 }
 
 void Outlet::stage(std::span<const Bytes> frame) {
   constexpr std::size_t kJoinedBytesMax = 8u << 10;  // so that the 64 pieces of one write can have 256 KiB
-  const base::OnThrow guard([this] { is_broken_ = true; });
   for (const Bytes& piece : frame) {
     if (piece.size() <= kJoinedBytesMax) {
       staged_ += piece.view();

@@ -35,8 +35,6 @@ class Outlet {
   void clear();
 
   [[nodiscard]] bool has_lost_notices() const { return has_lost_notices_; }
-  /// Returns true if an exception may have cut a frame or a notice in two. The connection then gets nothing more.
-  [[nodiscard]] bool is_broken() const { return is_broken_; }
 
  private:
   static constexpr std::size_t kFullWriteBytes = 64u << 10;
@@ -52,7 +50,6 @@ class Outlet {
   FairQueue queue_;
   std::string notices_;  ///< encoded; at most kNoticesBytesMax
   bool has_lost_notices_ = false;
-  bool is_broken_ = false;
   std::string staged_;  ///< follows what the connection has
 };
 

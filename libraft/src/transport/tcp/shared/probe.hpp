@@ -1,14 +1,13 @@
 // Probe: connects to an address in order to learn who answers there.
 #pragma once
 
+#include "base/expected.hpp"
 #include "transport/tcp/link.hpp"
 
 #include <libraft/error.hpp>
-#include <libraft/status.hpp>
 
 #include <functional>
 #include <memory>
-#include <optional>
 #include <utility>
 
 namespace libraft::transport {
@@ -16,7 +15,7 @@ namespace libraft::transport {
 /// Reports the result of its first attempt; see ShardedTcp::probe. Use it on the executor only.
 class Probe final : public Link::Listener {
  public:
-  using Done = std::function<void(std::optional<Failure>)>;
+  using Done = std::function<void(Expected<>)>;
 
   Probe(Shared& shared, const Peer& peer, Done done)
       : done_(std::move(done)),
@@ -31,12 +30,12 @@ class Probe final : public Link::Listener {
   [[nodiscard]] bool has_ended() const { return !done_; }
 
  private:
-  void on_link_open() override { end(std::nullopt); }
+  void on_link_open() override { end({}); }
   void on_link_failed(const Problem& problem) override {
-    end(Failure{problem.is_stranger ? errc::identity_mismatch : errc::timeout, problem.is_refusal ? problem.text : ""});
+    end(failed(problem.is_stranger ? errc::identity_mismatch : errc::timeout, problem.is_refusal ? problem.text : ""));
   }
-  void end(std::optional<Failure> failure) {
-    if (const Done done = std::exchange(done_, nullptr)) done(std::move(failure));
+  void end(Expected<> outcome) {
+    if (const Done done = std::exchange(done_, nullptr)) done(std::move(outcome));
   }
 
   Done done_;

@@ -1,6 +1,5 @@
 #include "transport/tcp/shared/running_endpoint.hpp"
 
-#include "base/memory/retry.hpp"
 #include "base/printable.hpp"
 
 #include <utility>
@@ -64,10 +63,10 @@ Switchboard::Siblings RunningEndpoint::siblings_of(std::size_t number, std::size
           .outages = outages_};
 }
 
-std::error_code RunningEndpoint::start(std::string& problem) {
+Expected<> RunningEndpoint::start() {
   const threads::ThreadPool::Blocking blocking;  // so that nothing is deferred for which the destructor would wait
   Shard& first = *shards_.front();
-  if (const std::error_code error = first.engine().open(first.port(), problem)) return error;
+  if (Expected<> opened = first.engine().open(first.port()); !opened) return opened;
   for (const auto& shard : shards_) {
     if (shard.get() != &first) shard->engine().open_beside(first.engine());
     shard->add([](Switchboard& own) { own.schedule_keepalive(); });
@@ -81,10 +80,8 @@ std::optional<Ticket> RunningEndpoint::start_group(GroupId group, MessageSink& s
   const std::lock_guard lock(groups_mutex_);
   if (!started_.insert(group).second) return std::nullopt;
   for (const auto& shard : shards_) {
-    base::with_retries([&] {
-      shard->add([gate = ticket.gate](Switchboard& own) { own.start_group(gate); },
-                 shard.get() == &shard_of(ticket) ? &ticket : nullptr);
-    });
+    shard->add([gate = ticket.gate](Switchboard& own) { own.start_group(gate); },
+               shard.get() == &shard_of(ticket) ? &ticket : nullptr);
   }
   return ticket;
 }
@@ -97,7 +94,7 @@ void RunningEndpoint::stop_group(const Ticket& ticket) {
   const std::lock_guard lock(groups_mutex_);
   started_.erase(group);
   for (const auto& shard : shards_) {
-    base::with_retries([&] { shard->add([group](Switchboard& own) { own.stop_group(group); }); });
+    shard->add([group](Switchboard& own) { own.stop_group(group); });
   }
 }
 

@@ -34,7 +34,7 @@ class RunningEndpoint {
   RunningEndpoint& operator=(const RunningEndpoint&) = delete;
 
   /// Opens the port. If that fails, `problem` says what to do.
-  [[nodiscard]] std::error_code start(std::string& problem);
+  [[nodiscard]] Expected<> start();
   [[nodiscard]] const Identity& self() const { return self_; }
   [[nodiscard]] const Streams& streams() const { return shards_.front()->engine().streams(); }
 

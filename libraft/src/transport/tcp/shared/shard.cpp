@@ -1,7 +1,5 @@
 #include "transport/tcp/shared/shard.hpp"
 
-#include "base/memory/retry.hpp"
-
 #include <algorithm>
 #include <iterator>
 #include <limits>
@@ -74,7 +72,7 @@ void Shard::send(Ticket& ticket, std::span<Message> messages) {
   if (!worker_->is_in_turn() || is_taking_ || ticket.batch == batch_) return queue(ticket, messages);
   if (ticket.group == nullptr) ticket.group = groups_.find(ticket.gate->group());
   is_taking_ = true;
-  engine_.shared().guard([&] { switchboard_.send_of_group(*ticket.group, messages); });
+  if (ticket.group != nullptr) engine_.shared().guard([&] { switchboard_.send_of_group(*ticket.group, messages); });
   is_taking_ = false;
   if (std::exchange(is_flush_posted_, true)) return;
   const std::lock_guard lock(mutex_);
@@ -142,7 +140,7 @@ void Shard::take() {
   };
   for (const Waiting& waiting : changes) {
     send_up_to(waiting.after_messages);
-    shared.guard([&] { base::with_retries([&] { waiting.change(switchboard_); }); });
+    shared.guard([&] { waiting.change(switchboard_); });
   }
   send_up_to(taken_.size());
   shared.guard([&] { switchboard_.finish_batch(); });

@@ -109,7 +109,10 @@ class SharedEndpoint final : public ShardedTcp {
       if (workers.empty()) workers.push_back(std::make_shared<threads::Worker>(threads::ThreadPool::shared()));
       auto endpoint = std::make_unique<RunningEndpoint>(workers, Identity{cluster, kAllGroups, self, process},
                                                         hub_->options, std::move(logger));
-      if (const std::error_code error = endpoint->start(hub_->problem)) return error;
+      if (const Expected<> started = endpoint->start(); !started) {
+        hub_->problem = started.error().reason;
+        return started.error().error;
+      }
       hub_->owned = std::move(endpoint);
       hub_->running = hub_->owned.get();
       return {};

@@ -1,6 +1,5 @@
 #include "transport/tcp/shared/switchboard.hpp"
 
-#include "base/memory/retry.hpp"
 #include "base/peer_address.hpp"
 
 #include <algorithm>
@@ -170,10 +169,8 @@ void Switchboard::finish_batch() {
 // Connections.
 
 Switchboard::Line& Switchboard::use(Connection& connection) {
-  Line& line = base::with_retries([&] {
-                 return lines_.try_emplace(&connection, connection, groups_, queue_bytes_max_).first;
-               })->second;
-  if (!std::exchange(line.is_unflushed, true)) base::with_retries([&] { unflushed_.push_back(line.connection); });
+  Line& line = lines_.try_emplace(&connection, connection, groups_, queue_bytes_max_).first->second;
+  if (!std::exchange(line.is_unflushed, true)) unflushed_.push_back(line.connection);
   return line;
 }
 
@@ -228,12 +225,10 @@ void Switchboard::on_notices(Connection& connection, const Notices& notices) {
 void Switchboard::schedule_keepalive() {
   const Duration interval = shared_.options.silence_max / kSilentKeepalivesMax;
   next_keepalive_.expires_after(std::max<Duration>(interval, std::chrono::milliseconds(1)));
-  base::with_retries([&] {
-    next_keepalive_.async_wait([this, in_use = shared_.in_use](std::error_code) {
-      if (is_closed_) return;
-      schedule_keepalive();
-      shared_.guard([this] { send_keepalives(); });
-    });
+  next_keepalive_.async_wait([this, in_use = shared_.in_use](std::error_code) {
+    if (is_closed_) return;
+    schedule_keepalive();
+    shared_.guard([this] { send_keepalives(); });
   });
 }
 
@@ -249,8 +244,6 @@ void Switchboard::send_keepalives() {
     line.keepalives_open = std::min(line.keepalives_open + 1, Destination::kLastingKeepalives);
     if (line.keepalives_silent >= kSilentKeepalivesMax) {
       ending.emplace_back(line.connection, Problem{"it has been silent for `silence_max`"});
-    } else if (line.outlet.is_broken()) {
-      ending.emplace_back(line.connection, Problem{"there was no memory for a message", true});
     } else if (line.outlet.has_lost_notices()) {
       // After the next connection, all groups are asked again.
       ending.emplace_back(line.connection, Problem{"it does not read the control frames fast enough", true});

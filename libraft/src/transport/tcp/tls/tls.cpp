@@ -116,10 +116,10 @@ class TlsStreams final : public Streams {
 
 }  // namespace
 
-std::unique_ptr<Streams> tls_streams(const TcpOptions& options, NodeId self, MessageSink& sink, std::string& problem) {
+Expected<std::unique_ptr<Streams>> tls_streams(const TcpOptions& options, NodeId self, MessageSink& sink) {
   auto streams = std::make_unique<TlsStreams>(options, self, sink);
-  problem = streams->load();
-  return problem.empty() ? std::move(streams) : nullptr;
+  if (std::string problem = streams->load(); !problem.empty()) return failed(errc::invalid_options, std::move(problem));
+  return streams;
 }
 
 }  // namespace libraft::transport
