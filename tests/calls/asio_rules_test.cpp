@@ -1,6 +1,8 @@
 // Asio's "Requirements on asynchronous operations", each for all classes with such calls.
+#include "calls/timed_token.hpp"
 #include "support/catch.hpp"
 #include "support/host_cluster.hpp"
+#include "unit/runtime/node_fixture.hpp"
 
 #include <libraft/ordered_client.hpp>
 
@@ -22,7 +24,9 @@
 
 #include <atomic>
 #include <functional>
+#include <future>
 #include <memory>
+#include <optional>
 #include <thread>
 
 namespace libraft::test::calls {
@@ -54,6 +58,29 @@ struct Callees : hosts::HostCluster {
   }
 
   std::shared_ptr<RaftNode> node;
+};
+
+/// A call that waits until its callee ends: that of a single node, or one of Callees::each_call().
+struct OpenCall : Callees {
+  void begin_call(const Timed& token) {
+    const int chosen = GENERATE(0, 1, 2, 3, 4);
+    CAPTURE(chosen);
+    if (chosen == 0) {
+      node = single.lead();
+      return node->async_wait_applied({99}, Duration::max(), token);
+    }
+    begin(false);
+    int number = 0;
+    each_call([&](const auto& call) {
+      if (++number == chosen) call(token);
+    });
+  }
+  void end_callee() {
+    node.reset();
+    running[1].reset();
+  }
+
+  Single single;
 };
 
 /// What a handler and its allocator have seen.
@@ -173,6 +200,59 @@ TEST_CASE_METHOD(Callees, "a cancellation after the end of a call and of its hos
   running[1].reset();
   signal.emit(asio::cancellation_type::all);
   CHECK(std::pair(record->calls, record->error) == std::pair(1, std::error_code()));
+}
+
+TEST_CASE_METHOD(OpenCall, "the timer of a token outlives the callee, whose end the handler learns later") {
+  asio::io_context loop;
+  std::optional<std::error_code> result;
+  const Timed token{[&result](std::error_code error) { result = error; }, loop.get_executor()};
+  begin_call(token);
+  end_callee();
+  REQUIRE_FALSE(*token.is_context_gone);
+  loop.run();
+  CHECK(result.value_or(std::error_code()));
+  CHECK_FALSE(*token.is_context_gone);
+}
+
+TEST_CASE_METHOD(OpenCall, "the end of a callee waits for a handler without an executor whose token has a timer") {
+  std::atomic<int> calls = 0;
+  begin_call({[&calls](std::error_code) { ++calls; }});
+  end_callee();
+  CHECK(calls == 1);
+}
+
+TEST_CASE_METHOD(OpenCall, "the timer of a token ends with an io_context that never calls the handler") {
+  std::optional<asio::io_context> loop(std::in_place);
+  auto captured = std::make_shared<int>();
+  const std::weak_ptr<int> handler = captured;
+  begin_call({[owned = std::move(captured)](std::error_code) { FAIL(*owned); }, loop->get_executor()});
+  end_callee();
+  loop.reset();
+  CHECK(handler.expired());
+}
+
+TEST_CASE("a handler whose token has a timer may repeat its call while the node ends") {
+  Single single;
+  std::unique_ptr<RaftNode> owner = single.lead();
+  RaftNode& node = *owner;
+  std::atomic<int> calls = 0;
+  std::function<void(std::error_code)> handler;
+  handler = [&](std::error_code) {
+    if (++calls < 3) node.async_wait_applied({99}, Duration::max(), Timed{handler});
+  };
+  node.async_wait_applied({99}, Duration::max(), Timed{handler});
+  owner.reset();
+  CHECK(calls == 3);
+}
+
+TEST_CASE("an ordered client takes a token with a timer after the end of its node") {
+  Single single;
+  std::optional<OrderedClient> client = single.lead()->ordered_client();
+  const auto called = std::make_shared<std::promise<std::error_code>>();
+  std::future<std::error_code> result = called->get_future();
+  client->async_submit(Bytes("up"), Timed{[called](std::error_code error) { called->set_value(error); }});
+  if (GENERATE(false, true)) client.reset();
+  CHECK(result.get() == errc::stopped);
 }
 
 #if defined(ASIO_HAS_CO_AWAIT)

@@ -6,6 +6,7 @@
 
 #include <functional>
 #include <memory>
+#include <stop_token>
 
 namespace libraft {
 
@@ -27,6 +28,10 @@ struct Leadership {
   [[nodiscard]] virtual bool wait(Duration duration) const = 0;
   /// Returns true if the work must stop: the node no longer leads in this term, it stops, or the job is destroyed.
   [[nodiscard]] bool stop_requested() const { return !wait(Duration::zero()); }
+  /// Returns a token that is stopped when the work of this term must stop. It may outlive the work.
+  ///
+  /// Its callbacks run on a thread of their own, so they may block, and may call the node.
+  [[nodiscard]] virtual std::stop_token stop_token() const = 0;
 
  protected:
   ~Leadership() = default;

@@ -96,7 +96,7 @@ void AsioRuntime::shut_down() {
   protocol_->wait_idle();  // last, because the other lanes return their jobs to it
   if (!pool_ || is_timer_closed_) return;
   // Users can post functions to the executor of the node. Those that wait are not lost.
-  auto last = base::with_retries([] { return std::promise<void>(); });
+  std::promise<void> last;
   pool_->schedule(protocol_->executor(), [&last] { last.set_value(); });
   last.get_future().wait();
 }

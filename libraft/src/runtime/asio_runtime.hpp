@@ -50,6 +50,7 @@ class AsioRuntime final : public NodeRuntime {
   }
   [[nodiscard]] bool is_stuck() const override { return watchdog_ && watchdog_->is_stuck(); }
   [[nodiscard]] bool is_needed_here() const override;
+  [[nodiscard]] bool wait_for_protocol(Duration limit) override { return protocol_->wait_idle_for(limit); }
   [[nodiscard]] bool come_to_rest(Duration limit) override;
   void shut_down() override;
   void abandon() override;

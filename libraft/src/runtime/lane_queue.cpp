@@ -68,7 +68,7 @@ void LaneQueue::wait_idle() {
 
 bool LaneQueue::wait_idle_for(Duration limit) {
   std::unique_lock lock(mutex_);
-  return became_idle_.wait_for(lock, limit, [this] { return !is_scheduled_; });
+  return became_idle_.timed_wait(lock, limit, [this] { return !is_scheduled_; });
 }
 
 bool LaneQueue::is_here() const {

@@ -4,8 +4,8 @@
 // the library's own pool runs the lanes that it wakes itself, as soon as its current lane has a pause.
 #pragma once
 
-#include "base/memory/retry.hpp"
 #include "base/runtime.hpp"
+#include "platform/condition.hpp"
 #include "threads/relief_policy.hpp"
 #include "threads/thread_pool.hpp"
 
@@ -14,7 +14,6 @@
 #include <asio/any_io_executor.hpp>
 #include <asio/strand.hpp>
 
-#include <condition_variable>
 #include <cstddef>
 #include <memory>
 #include <mutex>
@@ -74,13 +73,13 @@ class LaneQueue : public std::enable_shared_from_this<LaneQueue> {
 
   // By mutex_.
   std::mutex mutex_;
-  std::condition_variable became_idle_;
-  base::Retrying<std::vector, Work> waiting_;
+  platform::Condition became_idle_;
+  std::vector<Work> waiting_;
   bool is_scheduled_ = false;
   bool has_ended_ = false;
 
   // By the batch that runs.
-  base::Retrying<std::vector, Work> batch_;
+  std::vector<Work> batch_;
   std::size_t batch_next_ = 0;
 
   // By the thread that has set `is_scheduled_`, then by the batch.

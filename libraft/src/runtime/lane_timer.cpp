@@ -1,7 +1,5 @@
 #include "runtime/lane_timer.hpp"
 
-#include "base/memory/retry.hpp"
-
 #include <chrono>
 #include <utility>
 
@@ -33,9 +31,7 @@ void LaneTimer::mute() {
 void LaneTimer::wait() {
   wait_ends_ = deadline_;
   timer_.expires_at(std::chrono::steady_clock::time_point(deadline_.time_since_epoch()));  // cancels the previous wait
-  base::with_retries([this] {
-    timer_.async_wait([self = shared_from_this(), wait = ++waits_](std::error_code) { self->on_wait_ended(wait); });
-  });
+  timer_.async_wait([self = shared_from_this(), wait = ++waits_](std::error_code) { self->on_wait_ended(wait); });
 }
 
 void LaneTimer::on_wait_ended(std::uint64_t wait_number) {

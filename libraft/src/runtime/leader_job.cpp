@@ -1,11 +1,10 @@
 #include <libraft/leader_job.hpp>
 
 #include "base/exception_text.hpp"
-#include "base/memory/retry.hpp"
 #include "platform/fork.hpp"
 #include "runtime/leadership_board.hpp"
+#include "runtime/stop_tokens.hpp"
 
-#include <algorithm>
 #include <chrono>
 #include <thread>
 #include <utility>
@@ -13,9 +12,12 @@
 namespace libraft {
 
 void runtime::LeadershipBoard::show(Term term) {
-  const std::lock_guard lock(mutex_);
-  term_ = term;
+  std::unique_lock lock(mutex_);
+  if (std::exchange(term_, term) == term) return;
   changed_.notify_all();
+  const std::vector<std::stop_source> stops = std::exchange(stops_, {});
+  lock.unlock();
+  for (const std::stop_source& stop : stops) request_stop_aside(stop);
 }
 
 void runtime::LeadershipBoard::attach(Node node) {
@@ -25,7 +27,7 @@ void runtime::LeadershipBoard::attach(Node node) {
 
 void runtime::LeadershipBoard::wait_for_orphans(Duration limit) {
   std::unique_lock lock(mutex_);
-  changed_.wait_for(lock, limit, [this] { return orphans_ == 0; });
+  changed_.timed_wait(lock, limit, [this] { return orphans_ == 0; });
 }
 
 class LeaderJob::Worker final : private Leadership {
@@ -42,10 +44,12 @@ class LeaderJob::Worker final : private Leadership {
     std::unique_lock lock(board->mutex_);
     worker->is_ending_ = true;
     board->changed_.notify_all();
+    worker->stop_tokens(lock);
+    lock.lock();
     const bool is_own_thread = worker->thread_.get_id() == std::this_thread::get_id();
     const bool is_lane = board->node_.is_needed_here && board->node_.is_needed_here();
     const auto has_returned = [&worker] { return worker->has_returned_; };
-    if (!is_own_thread && (!is_lane || board->changed_.wait_for(lock, kLanePatience, has_returned))) {
+    if (!is_own_thread && (!is_lane || board->changed_.timed_wait(lock, kLanePatience, has_returned))) {
       lock.unlock();
       return worker->thread_.join();
     }
@@ -66,10 +70,30 @@ class LeaderJob::Worker final : private Leadership {
  private:
   [[nodiscard]] Term term() const override { return term_; }
   [[nodiscard]] bool wait(Duration duration) const override {
-    constexpr Duration kLongest = std::chrono::hours(24 * 365 * 100);  // the clock must not overflow
     std::unique_lock lock(board_->mutex_);
-    return !board_->changed_.wait_for(lock, std::min(duration, kLongest),
-                                      [this] { return is_ending_ || board_->term_ != term_; });
+    if (!board_->changed_.timed_wait(lock, duration, [this] { return must_stop(); })) return true;
+    stop_tokens(lock);  // the thread that has woken this one may not have come so far
+    return false;
+  }
+  [[nodiscard]] std::stop_token stop_token() const override {
+    std::unique_lock lock(board_->mutex_);
+    if (!stop_.stop_possible()) {
+      stop_ = std::stop_source();
+      std::erase_if(board_->stops_, [](const std::stop_source& each) { return each.stop_requested(); });
+      board_->stops_.push_back(stop_);
+    }
+    std::stop_token token = stop_.get_token();
+    if (must_stop()) stop_tokens(lock);
+    return token;
+  }
+
+  /// Call it with the lock.
+  [[nodiscard]] bool must_stop() const { return is_ending_ || board_->term_ != term_; }
+  /// Releases `lock` first.
+  void stop_tokens(std::unique_lock<std::mutex>& lock) const {
+    const std::stop_source stop = stop_;
+    lock.unlock();
+    if (stop.stop_possible()) runtime::request_stop_aside(stop);
   }
 
   void run() {
@@ -77,7 +101,7 @@ class LeaderJob::Worker final : private Leadership {
       try {
         work_(*this);
       } catch (...) {
-        base::with_retries([&] { fail(base::exception_text()); });
+        fail(base::exception_text());
       }
     }
     const std::shared_ptr<runtime::LeadershipBoard> board = board_;
@@ -91,8 +115,10 @@ class LeaderJob::Worker final : private Leadership {
   [[nodiscard]] bool await_term() {
     std::unique_lock lock(board_->mutex_);
     board_->changed_.wait(lock, [this] { return is_ending_ || board_->term_ > term_; });
+    if (is_ending_) return false;
     term_ = board_->term_;
-    return !is_ending_;
+    stop_ = std::stop_source(std::nostopstate);
+    return true;
   }
   void fail(const std::string& what) {
     const std::lock_guard lock(board_->mutex_);
@@ -104,6 +130,7 @@ class LeaderJob::Worker final : private Leadership {
   Term term_;  // of the last call; changes only between calls
   platform::ForkGuard fork_;
   // By the mutex of the board:
+  mutable std::stop_source stop_{std::nostopstate};  // without a state until the work of this term takes a token
   bool is_ending_ = false;
   bool has_returned_ = false;
   bool is_orphan_ = false;

@@ -1,16 +1,19 @@
 // LeadershipBoard: tells the jobs of RaftNode::while_leading in which term their node leads.
 #pragma once
 
+#include "platform/condition.hpp"
+
 #include <libraft/leader_job.hpp>
 #include <libraft/logger.hpp>
 #include <libraft/types.hpp>
 
-#include <condition_variable>
 #include <cstddef>
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <stop_token>
 #include <string>
+#include <vector>
 
 namespace libraft::runtime {
 
@@ -35,10 +38,11 @@ class LeadershipBoard {
   friend class libraft::LeaderJob;
 
   std::mutex mutex_;
-  std::condition_variable changed_;
+  platform::Condition changed_;
   Term term_;
   Node node_;
   std::size_t orphans_ = 0;
+  std::vector<std::stop_source> stops_;  // of the tokens that work has taken in `term_`
 };
 
 }  // namespace libraft::runtime

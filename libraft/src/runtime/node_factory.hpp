@@ -1,6 +1,7 @@
 // NodeFactory: creates a RaftNode with the arguments that only the library itself passes.
 #pragma once
 
+#include "base/expected.hpp"
 #include "node/budget/shared_budget.hpp"
 #include "runtime/node_runtime.hpp"
 
@@ -8,7 +9,6 @@
 
 #include <functional>
 #include <memory>
-#include <string>
 
 namespace libraft::detail {
 
@@ -23,9 +23,8 @@ struct NodeFactory {
   };
 
   /// Like RaftNode::create().
-  [[nodiscard]] static Result<std::unique_ptr<RaftNode>> create(NodeOptions options, Components components,
-                                                                const MakeRuntime& make_runtime, Shared shared,
-                                                                std::string* reason);
+  [[nodiscard]] static Expected<std::unique_ptr<RaftNode>> create(NodeOptions options, Components components,
+                                                                  const MakeRuntime& make_runtime, Shared shared);
   /// Returns the inside, whose completions run within its round and must only pass their results on.
   [[nodiscard]] static node::Node& node_of(RaftNode& node);
 };

@@ -1,7 +1,7 @@
 // RaftNode: node::Node on a NodeRuntime, and the blocking forms of its requests.
-#include "base/memory/retry.hpp"
 #include "node/node.hpp"
 #include "platform/compiler.hpp"
+#include "platform/condition.hpp"
 #include "runtime/asio_runtime.hpp"
 #include "runtime/client_gate.hpp"
 #include "runtime/leadership_board.hpp"
@@ -21,7 +21,7 @@
 namespace libraft {
 namespace {
 
-/// A condition variable adds the time to its clock, which must not overflow.
+/// Leaves room to add to it.
 constexpr Duration kForever = std::chrono::years(100);
 
 /// Where a thread waits. It lasts until the thread has left it and nobody calls any more, so the thread can be called
@@ -73,7 +73,7 @@ class BasicWaiter final : public detail::ReadyHandler, public detail::Completion
 
  private:
   detail::HandlerQueue& queue_;
-  const std::shared_ptr<Seat> seat_ = base::with_retries([] { return std::make_shared<Seat>(); });
+  const std::shared_ptr<Seat> seat_ = std::make_shared<Seat>();
   std::optional<Result<T>> result_;
 };
 
@@ -97,21 +97,17 @@ using Waiter = std::conditional_t<std::is_same_v<T, Nothing>, BasicWaiter<T>, Ba
   return number != 0 ? number : 1;
 }
 
-/// The incarnation is random even if the options have a seed, because it must differ from that of every other disk.
-[[nodiscard]] node::Randomness draw(const NodeOptions& options, std::random_device& source) {
-  node::Randomness randomness;
-  randomness.seed = options.random_seed ? *options.random_seed : random_number(source);
-  randomness.incarnation = {random_number(source)};
-  return randomness;
+[[nodiscard]] node::Randomness draw(std::random_device& source) {
+  return {.seed = random_number(source), .incarnation = {random_number(source)}};
 }
 
-[[nodiscard]] node::Randomness draw(const NodeOptions& options) {
+[[nodiscard]] node::Randomness draw() {
   if (platform::kHasThreadLocalDestructors) {
     thread_local std::random_device source;  // making one takes 60 µs on a virtual machine
-    return draw(options, source);
+    return draw(source);
   }
   std::random_device source;
-  return draw(options, source);
+  return draw(source);
 }
 
 }  // namespace
@@ -122,7 +118,8 @@ class RaftNode::Impl {
        detail::NodeFactory::Shared shared)
       : logger(components.logger),
         runtime(std::move(given)),
-        node(options, std::move(components), *runtime, draw(options)) {
+        node(std::move(options), std::move(components), *runtime, draw()) {
+    runtime->gate = clients;
     runtime->attach(node);
     node.pace_snapshots([this](Duration time) { runtime->pause(time); });
     if (shared.budget) node.share_budget(std::move(shared.budget), std::move(shared.space));
@@ -155,12 +152,13 @@ class RaftNode::Impl {
   [[nodiscard]] static bool end_within(std::unique_ptr<Impl>& impl, Duration limit) {
     std::error_code error;
     if (impl->node.state() != NodeState::stopped) {
-      std::future<std::error_code> stopped = base::with_retries([&impl] { return impl->stop_at_once(); });
-      if (stopped.wait_for(limit) != std::future_status::ready) return false;
+      std::future<std::error_code> stopped = impl->stop_at_once();
+      if (!platform::is_ready_within(stopped, limit)) return false;
       error = stopped.get();
     }
     impl->leadership->wait_for_orphans(limit);
     impl->clients->close();
+    if (!impl->settle(limit)) return false;
     if (!error && !impl->runtime->come_to_rest(limit)) return false;
     error ? impl->runtime->abandon() : impl->runtime->shut_down();
     impl->clients->deliver();
@@ -171,6 +169,11 @@ class RaftNode::Impl {
       left->node.close_abandoned();
     }).detach();
     return true;
+  }
+
+  [[nodiscard]] bool settle(Duration limit) {
+    const threads::ThreadPool::Blocking blocking;
+    return clients->settle([&] { return runtime->wait_for_protocol(limit); });
   }
 
   [[nodiscard]] std::future<std::error_code> stop_at_once() {
@@ -187,7 +190,7 @@ class RaftNode::Impl {
 
   /// Starts a request and waits for it. Refuses on a thread that the node needs for the answer.
   template <class T = Nothing, class Begin, class... Arguments>
-  [[nodiscard]] Result<T> wait_for(Begin begin, Arguments&&... arguments) {
+  [[nodiscard]] Result<T> call(Begin begin, Arguments&&... arguments) {
     if (clients->is_inherited()) return errc::stopped;
     if (runtime->is_needed_here()) return errc::would_deadlock;
     Waiter<T> waiter(*runtime);
@@ -207,22 +210,22 @@ Result<std::unique_ptr<RaftNode>> RaftNode::create(NodeOptions options, Componen
   const auto make_runtime = [&executors, logger = components.logger] {
     return std::make_unique<runtime::AsioRuntime>(executors, logger);
   };
-  return detail::NodeFactory::create(std::move(options), std::move(components), make_runtime, {}, reason);
+  auto node = detail::NodeFactory::create(std::move(options), std::move(components), make_runtime, {});
+  if (reason != nullptr) *reason = node ? std::string() : node.error().reason;
+  return node;
 }
 
-Result<std::unique_ptr<RaftNode>> detail::NodeFactory::create(NodeOptions options, Components components,
-                                                              const MakeRuntime& make_runtime, Shared shared,
-                                                              std::string* reason) {
-  const std::string objection = objection_to(options, components);
-  if (reason != nullptr) *reason = objection;
-  if (!objection.empty()) return {errc::invalid_options, objection};
+Expected<std::unique_ptr<RaftNode>> detail::NodeFactory::create(NodeOptions options, Components components,
+                                                                const MakeRuntime& make_runtime, Shared shared) {
+  if (std::string objection = objection_to(options, components); !objection.empty()) {
+    return failed(errc::invalid_options, std::move(objection));
+  }
   try {
     auto impl =
         std::make_unique<RaftNode::Impl>(std::move(options), std::move(components), make_runtime(), std::move(shared));
     return std::unique_ptr<RaftNode>(new RaftNode(std::move(impl)));
-  } catch (const std::system_error& failed) {  // no thread, or no source of randomness
-    if (reason != nullptr) *reason = failed.what();
-    return failed.code();
+  } catch (const std::system_error& thrown) {  // no thread, or no source of randomness
+    return failed(thrown.code(), thrown.what());
   }
 }
 
@@ -243,15 +246,15 @@ RaftNode::~RaftNode() {
 }
 
 std::error_code RaftNode::start() {
-  return impl_->wait_for(&node::Node::start).error();
+  return impl_->call(&node::Node::start).error();
 }
 
 std::error_code RaftNode::stop(StopOptions options) {
-  return impl_->wait_for(&node::Node::stop, options).error();
+  return impl_->call(&node::Node::stop, options).error();
 }
 
-Result<Applied> RaftNode::submit(Bytes command, SubmitOptions options) {
-  return impl_->wait_for<Applied>(&node::Node::submit, std::move(command), std::move(options));
+Result<Applied> RaftNode::submit(TextOrBytes command, SubmitOptions options) {
+  return impl_->call<Applied>(&node::Node::submit, std::move(command).to_bytes(), std::move(options));
 }
 
 OrderedClient RaftNode::ordered_client(Duration timeout) {
@@ -259,23 +262,23 @@ OrderedClient RaftNode::ordered_client(Duration timeout) {
 }
 
 Result<Applied> RaftNode::forget_expired_clients(Duration timeout) {
-  return impl_->wait_for<Applied>(&node::Node::forget_expired_clients, timeout);
+  return impl_->call<Applied>(&node::Node::forget_expired_clients, timeout);
 }
 
-Result<Applied> RaftNode::propose(Bytes command, ProposeOptions options) {
-  return impl_->wait_for<Applied>(&node::Node::propose, std::move(command), options);
+Result<Applied> RaftNode::propose(TextOrBytes command, ProposeOptions options) {
+  return impl_->call<Applied>(&node::Node::propose, std::move(command).to_bytes(), options);
 }
 
 Result<LogIndex> RaftNode::read_index(ReadOptions options) {
-  return impl_->wait_for<LogIndex>(&node::Node::read_index, options);
+  return impl_->call<LogIndex>(&node::Node::read_index, options);
 }
 
-Result<Applied> RaftNode::query(std::string request, ReadOptions options) {
-  return impl_->wait_for<Applied>(&node::Node::query, std::move(request), options);
+Result<Applied> RaftNode::query(TextOrBytes request, ReadOptions options) {
+  return impl_->call<Applied>(&node::Node::query, std::move(request).to_string(), options);
 }
 
 Result<CommandBatch> RaftNode::read_commands(LogIndex from, FeedOptions options) {
-  return impl_->wait_for<CommandBatch>(&node::Node::read_commands, from, options);
+  return impl_->call<CommandBatch>(&node::Node::read_commands, from, options);
 }
 
 void RaftNode::hold_log(LogIndex from) {
@@ -283,11 +286,11 @@ void RaftNode::hold_log(LogIndex from) {
 }
 
 Result<LogIndex> RaftNode::wait_applied(LogIndex index, Duration timeout) {
-  return impl_->wait_for<LogIndex>(&node::Node::wait_applied, index, timeout);
+  return impl_->call<LogIndex>(&node::Node::wait_applied, index, timeout);
 }
 
 Result<NodeId> RaftNode::wait_leader(Duration timeout) {
-  return impl_->wait_for<NodeId>(&node::Node::wait_leader, timeout);
+  return impl_->call<NodeId>(&node::Node::wait_leader, timeout);
 }
 
 LeaderJob RaftNode::while_leading(std::function<void(const Leadership&)> work) {
@@ -295,35 +298,35 @@ LeaderJob RaftNode::while_leading(std::function<void(const Leadership&)> work) {
 }
 
 std::error_code RaftNode::transfer_leadership(std::optional<NodeId> target, Duration timeout) {
-  return impl_->wait_for(&node::Node::transfer_leadership, target, timeout).error();
+  return impl_->call(&node::Node::transfer_leadership, target, timeout).error();
 }
 
 std::error_code RaftNode::change_membership(Membership goal, ChangeOptions options) {
-  return impl_->wait_for(&node::Node::change_membership, std::move(goal), options).error();
+  return impl_->call(&node::Node::change_membership, std::move(goal), options).error();
 }
 
 std::error_code RaftNode::cancel_membership_change(ChangeOptions options) {
-  return impl_->wait_for(&node::Node::cancel_membership_change, options).error();
+  return impl_->call(&node::Node::cancel_membership_change, options).error();
 }
 
 std::error_code RaftNode::update_member(MemberUpdate update, Duration timeout) {
-  return impl_->wait_for(&node::Node::update_member, std::move(update), timeout).error();
+  return impl_->call(&node::Node::update_member, std::move(update), timeout).error();
 }
 
 std::error_code RaftNode::set_options(const LiveOptions& change, std::string* reason) {
-  return impl_->wait_for(&node::Node::set_options, change, reason).error();
+  return impl_->call(&node::Node::set_options, change, reason).error();
 }
 
 Result<LogId> RaftNode::snapshot(Duration timeout) {
-  return impl_->wait_for<LogId>(&node::Node::snapshot, timeout);
+  return impl_->call<LogId>(&node::Node::snapshot, timeout);
 }
 
 Result<Backup> RaftNode::backup(BackupOptions options) {
-  return impl_->wait_for<Backup>(&node::Node::backup, options);
+  return impl_->call<Backup>(&node::Node::backup, options);
 }
 
 Result<Verification> RaftNode::verify(Duration timeout) {
-  return impl_->wait_for<Verification>(&node::Node::verify, timeout);
+  return impl_->call<Verification>(&node::Node::verify, timeout);
 }
 
 Status RaftNode::status() const {

@@ -70,10 +70,7 @@ class Future {
   [[nodiscard]] Task<T> get() const { return value_of(*this); }
 
  private:
-  static Task<T> value_of(Future future) {
-    std::optional<T> value = co_await future.within(Duration::max());
-    co_return *std::move(value);
-  }
+  static Task<T> value_of(Future future) { co_return *co_await future.within(Duration::max()); }
 
   std::shared_ptr<State> state_ = std::make_shared<State>();
 };

@@ -16,7 +16,7 @@ struct Runner::Shared {
   Job& posted_job;
   bool is_posted = false;
   std::list<Task<Done>> added;
-  base::Retrying<std::vector, std::shared_ptr<Waiter>> ready;
+  std::vector<std::shared_ptr<Waiter>> ready;
   std::multimap<TimePoint, std::shared_ptr<Waiter>> timers;
 };
 
@@ -83,7 +83,7 @@ void Runner::turn(const Job* cause) noexcept {
 
 void Runner::run_steps() noexcept {
   std::list<Task<Done>> added;
-  base::Retrying<std::vector, std::shared_ptr<Waiter>> ready;
+  std::vector<std::shared_ptr<Waiter>> ready;
   {
     const std::lock_guard lock(shared_->mutex);
     added.swap(shared_->added);

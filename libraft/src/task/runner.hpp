@@ -1,7 +1,6 @@
 // Runner: runs tasks on the apply lane of a Runtime, one step at a time.
 #pragma once
 
-#include "base/memory/retry.hpp"
 #include "base/runtime.hpp"
 #include "task/task.hpp"
 
@@ -71,8 +70,7 @@ class LIBRAFT_EXPORT Runner {
   template <class T, class OnDone, class OnThrown>
   static Task<Done> pass_on(Task<T> task, OnDone done, OnThrown failed) {
     try {
-      T value = co_await task;
-      done(std::move(value));
+      done(co_await task);
     } catch (...) {
       failed();
     }

@@ -1,9 +1,6 @@
 // Task: a coroutine that may block on files, and waits for everything else without a thread. A Runner runs it.
 //
 // A task begins when it is awaited. So it takes an argument by reference only if the caller awaits it at once.
-//
-// g++ 12 destroys some temporaries of an expression with co_await twice, and evaluates both sides of a conditional. So
-// give each co_await a statement of its own, and pass lambdas and aggregates as named variables.
 #pragma once
 
 #include <coroutine>

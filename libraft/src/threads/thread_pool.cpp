@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <exception>
-#include <new>
 #include <string>
 #include <system_error>
 
@@ -186,11 +185,7 @@ void ThreadPool::report(std::string_view what, std::string_view detail) noexcept
     }
   }
   if (!logger || !logger->is_enabled(LogLevel::error)) return;
-  try {
-    logger->log(LogLevel::error, std::string(what).append(detail));
-  } catch (const std::bad_alloc&) {
-    logger->log(LogLevel::error, what);
-  }
+  logger->log(LogLevel::error, std::string(what).append(detail));
 }
 
 ThreadPool::Blocking::Blocking(Relief relief) : pool_(must_not_block() ? here : nullptr) {

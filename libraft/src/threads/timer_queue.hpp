@@ -22,7 +22,7 @@ class LIBRAFT_EXPORT TimerQueue : public std::enable_shared_from_this<TimerQueue
   /// It must not be armed when it is destroyed.
   class LIBRAFT_EXPORT Timer {
    public:
-    /// Allocates all memory that it will need.
+    /// Allocates its entry once, because a node arms its timer with nearly every message.
     Timer();
     Timer(const Timer&) = delete;
     Timer& operator=(const Timer&) = delete;

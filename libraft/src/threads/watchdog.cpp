@@ -1,5 +1,6 @@
 #include "threads/watchdog.hpp"
 
+#include "platform/condition.hpp"
 #include "platform/fork.hpp"
 #include "platform/process.hpp"
 #include "platform/signals.hpp"
@@ -8,7 +9,6 @@
 
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <exception>
 #include <map>
 #include <mutex>
@@ -78,7 +78,7 @@ class Watchdog::Patrol {
     static void look(const std::shared_ptr<Pulse>& pulse, Watched& each, std::vector<Report>& reports);
 
     std::mutex mutex;  // guards the members below
-    std::condition_variable has_ended;
+    platform::Condition has_ended;
     std::map<std::shared_ptr<Pulse>, Watched> watched;
     bool is_reporting = false;
     bool is_ending = false;
@@ -92,12 +92,12 @@ class Watchdog::Patrol {
 void Watchdog::Patrol::State::run() {
   platform::name_this_thread("raft-watchdog");
   std::unique_lock lock(mutex);
-  while (!has_ended.wait_for(lock, kInterval, [this] { return is_ending; })) {
+  while (!has_ended.timed_wait(lock, kInterval, [this] { return is_ending; })) {
     std::vector<Report> reports;
     for (auto& [pulse, each] : watched) {
       try {
         look(pulse, each, reports);
-      } catch (const std::exception&) {  // no memory, or no thread
+      } catch (const std::exception&) {  // no thread
         pulse->is_awaited = pulse->is_stuck.load();
       }
     }

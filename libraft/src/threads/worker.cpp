@@ -223,15 +223,14 @@ void Worker::run_long(const Job& job) {
 
 std::function<void()> Worker::prepare(const Job& job) {
   ++job.run.actor->jobs_;
-  const auto run = [this, job] {
+  return [this, job] {
     job.run.function(*job.run.actor, job.run.argument);
     const std::lock_guard lock(mutex_);
     finish(job, arrivals_);
   };
-  return base::with_retries([&run] { return std::function<void()>(run); });
 }
 
-void Worker::finish(const Job& job, base::Retrying<std::vector, Call>& into) {
+void Worker::finish(const Job& job, std::vector<Call>& into) {
   into.push_back(job.done);
   schedule_turn();
   if (--job.run.actor->jobs_ == 0) changed_.notify_all();
@@ -245,9 +244,9 @@ void Worker::wait_for_jobs(const Actor& actor) {
 }
 
 bool Worker::wait_for_calls(Actor& actor) {
-  auto is_idle = base::with_retries([] { return std::promise<bool>(); });
+  std::promise<bool> is_idle;
   std::function<void()> check;
-  const auto look = [&] {
+  check = [&] {
     std::unique_lock lock(mutex_);
     const auto is_own = [&actor](const Call& call) { return call.actor == &actor; };
     const bool has_calls = actor.is_ready_ || std::any_of(arrivals_.begin(), arrivals_.end(), is_own) ||
@@ -256,7 +255,6 @@ bool Worker::wait_for_calls(Actor& actor) {
     lock.unlock();
     has_calls ? pool_->schedule(strand_, [&check] { check(); }) : std::promise(std::move(is_idle)).set_value(!has_jobs);
   };
-  base::with_retries([&] { check = look; });
   std::future<bool> result = is_idle.get_future();
   pool_->schedule(strand_, [&check] { check(); });
   return result.get();

@@ -5,7 +5,6 @@
 // goes on with the next turn (docs/decisions/0035).
 #pragma once
 
-#include "base/memory/retry.hpp"
 #include "threads/backlog.hpp"
 #include "threads/thread_pool.hpp"
 #include "threads/timer_queue.hpp"
@@ -135,7 +134,7 @@ class LIBRAFT_EXPORT Worker {
   void end_turn();
   void run_short_jobs();
   /// Call these with the lock.
-  void finish(const Job& job, base::Retrying<std::vector, Call>& into);
+  void finish(const Job& job, std::vector<Call>& into);
   void schedule_turn();
 
   const std::shared_ptr<ThreadPool> pool_;  // first, because the strand must end before it
@@ -145,12 +144,12 @@ class LIBRAFT_EXPORT Worker {
   const std::shared_ptr<TimerQueue> timers_ = std::make_shared<TimerQueue>(executor_);
 
   // On the strand.
-  base::Retrying<std::vector, Link> links_;
+  std::vector<Link> links_;
   std::uint32_t unused_ = kNone;
-  base::Retrying<std::deque, Ready> ready_;
-  base::Retrying<std::vector, Call> taken_;
-  base::Retrying<std::vector, Call> resumed_;  // calls from `finished_`, whose actors are visited first
-  base::Retrying<std::vector, Job> new_jobs_;
+  std::deque<Ready> ready_;
+  std::vector<Call> taken_;
+  std::vector<Call> resumed_;  // calls from `finished_`, whose actors are visited first
+  std::vector<Job> new_jobs_;
   Actor* visited_ = nullptr;
   Clock::time_point now_;
   Clock::time_point last_turn_;
@@ -160,9 +159,9 @@ class LIBRAFT_EXPORT Worker {
   std::mutex mutex_;
   std::condition_variable changed_;
   // By mutex_:
-  base::Retrying<std::vector, Call> arrivals_;
-  base::Retrying<std::vector, Call> finished_;  // the `done` of short jobs
-  base::Retrying<std::deque, Job> short_jobs_;
+  std::vector<Call> arrivals_;
+  std::vector<Call> finished_;  // the `done` of short jobs
+  std::deque<Job> short_jobs_;
   std::size_t runners_ = 0;  // calls of run_short_jobs() that have not returned
   bool has_turn_ = false;
   std::atomic<bool> has_posted_arrivals_ = false;  // the strand reads it without the lock

@@ -39,8 +39,11 @@ struct HandlerQueue {
   virtual void push(ReadyHandler& handler) = 0;
   /// The lane, for handlers without an executor of their own.
   [[nodiscard]] virtual const asio::any_io_executor& executor() const = 0;
-  /// Returns executor(), on which the user may then run functions, timers and sockets.
-  [[nodiscard]] virtual const asio::any_io_executor& executor_for_user() { return executor(); }
+  /// Returns the executor on which a token may make a timer. It runs functions in turn with the handlers of this queue,
+  /// and its context outlives the node or host.
+  [[nodiscard]] virtual asio::any_io_executor executor_for_token() = 0;
+  /// Those timers run while the result exists. It is null if no token has asked for the executor.
+  [[nodiscard]] virtual std::shared_ptr<void> keep_timers() = 0;
   /// True if the lane may stop when it has no work: it runs on an executor of the user.
   [[nodiscard]] virtual bool needs_work() const = 0;
   /// True if this queue stands in for that of a node or host that is gone.
@@ -92,12 +95,13 @@ class HandlerOperation final : public CompletionOperation<Args...>, public Ready
     const auto lane_work = std::move(lane_work_);
     const auto handler_work = std::move(handler_work_);
     if (!handler_work) return call();
+    timers_ = queue_.keep_timers();  // the node may end before that executor runs
     asio::dispatch(
         handler_work->get_executor(),
         [self = std::unique_ptr<HandlerOperation, CompletionDestroyer>(this)]() mutable { self.release()->call(); });
   }
 
-  /// If an exception destroys the request, such as std::bad_alloc, its handler still gets a result.
+  /// If an exception destroys the request, its handler still gets a result.
   void destroy() noexcept override {
     if (arguments_ || std::uncaught_exceptions() == 0) {
       return free_self(Allocator(asio::get_associated_allocator(handler_)));
@@ -113,6 +117,7 @@ class HandlerOperation final : public CompletionOperation<Args...>, public Ready
     return false;
   }
   void call() {
+    const std::shared_ptr<void> timers = std::move(timers_);
     Handler handler(std::move(handler_));
     std::tuple<Args...> arguments(std::move(*arguments_));
     free_self(Allocator(asio::get_associated_allocator(handler)));
@@ -123,6 +128,7 @@ class HandlerOperation final : public CompletionOperation<Args...>, public Ready
     Traits::deallocate(allocator, std::pointer_traits<typename Traits::pointer>::pointer_to(*this), 1);
   }
 
+  std::shared_ptr<void> timers_;  // first, because the handler may own a timer
   Handler handler_;
   std::optional<std::tuple<Args...>> arguments_;
   HandlerQueue& queue_;

@@ -64,7 +64,7 @@ class Initiation {
   Initiation(Source source, Cancellation cancellation) : source_(std::move(source)), cancellation_(cancellation) {}
 
   /// For tokens that need a timer, such as `asio::cancel_after`.
-  [[nodiscard]] executor_type get_executor() const noexcept { return source_()->executor_for_user(); }
+  [[nodiscard]] executor_type get_executor() const noexcept { return source_()->executor_for_token(); }
 
   /// `begin` takes the completion.
   template <class Handler, class Begin>
@@ -90,7 +90,7 @@ class Initiation {
   Cancellation cancellation_;
 };
 
-/// Copies a token that is a variable. One that cannot be copied is moved, as programs of earlier releases expect.
+/// Copies a token that is a variable. One that cannot be copied is moved.
 template <class... Results, class Source, class Begin, class Token>
 auto initiate(Source source, Begin begin, Token&& token, Cancellation cancellation = Cancellation::ends_wait) {
   using Plain = std::decay_t<Token>;

@@ -2,9 +2,6 @@
 
 #include "runtime/lane_timer.hpp"
 
-#include <algorithm>
-#include <chrono>
-
 namespace libraft::hosting {
 
 TimePoint CallerRuntime::now() const noexcept {
@@ -28,9 +25,8 @@ void CallerRuntime::run_next() {
     return job->done();
   }
   std::unique_lock lock(mutex_);
-  // A condition variable adds the time to its clock, which must not overflow.
-  while (posted_.empty() && now() < deadline_)
-    changed_.wait_for(lock, std::min<Duration>(deadline_ - now(), std::chrono::hours(1)));
+  changed_.timed_wait(lock, platform::Condition::Deadline(deadline_.time_since_epoch()),
+                      [this] { return !posted_.empty(); });
   Job* const job = posted_.empty() ? timer_ : posted_.front();
   posted_.empty() ? static_cast<void>(deadline_ = kNever) : posted_.pop_front();
   lock.unlock();

@@ -5,11 +5,15 @@
 #include "task/runner.hpp"
 #include "threads/thread_pool.hpp"
 
-#include <condition_variable>
+#include <libraft/result.hpp>
+#include "base/expected.hpp"
+#include "platform/condition.hpp"
+
 #include <deque>
 #include <exception>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <utility>
 
 namespace libraft::hosting {
@@ -27,9 +31,9 @@ class CallerRuntime final : public Runtime {
 
  private:
   std::mutex mutex_;
-  std::condition_variable changed_;
-  base::Retrying<std::deque, Job*> posted_;  // by mutex_
-  Job* submitted_ = nullptr;                 // a Runner submits one at a time
+  platform::Condition changed_;
+  std::deque<Job*> posted_;   // by mutex_
+  Job* submitted_ = nullptr;  // a Runner submits one at a time
   TimePoint deadline_ = kNever;
   Job* timer_ = nullptr;
 };
@@ -48,6 +52,13 @@ template <class T>
   while (!value && !thrown) runtime.run_next();
   if (thrown) std::rethrow_exception(thrown);
   return *std::move(value);
+}
+
+/// Returns the result for a public function, and fills in its `reason`.
+template <class T>
+[[nodiscard]] Result<T> result_of(Expected<T> outcome, std::string* reason) {
+  if (reason != nullptr) *reason = outcome ? std::string() : outcome.error().reason;
+  return outcome;
 }
 
 }  // namespace libraft::hosting

@@ -1,7 +1,5 @@
 #include "host/threads/disk_workers.hpp"
 
-#include "base/memory/retry.hpp"
-
 #include <algorithm>
 #include <condition_variable>
 #include <deque>
@@ -65,7 +63,7 @@ class DiskWorkers::Queues {
     std::unique_lock lock(mutex_);
     while (!is_ending_) {
       const bool takes_limited = limited_free_ > 0 && !limited_.empty();
-      base::Retrying<std::deque, Job>& queue = takes_limited ? limited_ : others_;
+      std::deque<Job>& queue = takes_limited ? limited_ : others_;
       if (queue.empty()) {
         changed_.wait(lock);
         continue;
@@ -86,8 +84,8 @@ class DiskWorkers::Queues {
   std::mutex mutex_;
   std::condition_variable changed_;
   // Guarded by mutex_:
-  base::Retrying<std::deque, Job> limited_;
-  base::Retrying<std::deque, Job> others_;
+  std::deque<Job> limited_;
+  std::deque<Job> others_;
   std::size_t limited_free_;
   bool is_ending_ = false;
 };

@@ -37,7 +37,7 @@ Result<Value> wait_for_request(const detail::ClientGate& gate, const Begin& begi
   return result.get();
 }
 
-std::error_code wait_for_outcome(hosting::Task<hosting::Outcome> task, std::string* reason) {
+std::error_code wait_for_outcome(hosting::Task<Expected<>> task, std::string* reason) {
   if (threads::ThreadPool::must_not_block()) return hosting::hand_out(hosting::deadlock_failure(), reason);
   return hosting::hand_out(hosting::wait_for(std::move(task)), reason);
 }
@@ -48,7 +48,9 @@ class GroupHost::Impl {
  public:
   /// Throws std::system_error if a thread cannot be created.
   explicit Impl(HostSetup setup)
-      : clients(std::make_shared<detail::ClientGate>(setup.logger)), process(setup), local(std::move(setup), process) {}
+      : clients(std::make_shared<detail::ClientGate>(setup.logger)),
+        process(setup, clients),
+        local(std::move(setup), process) {}
   ~Impl() { end(); }
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
@@ -56,8 +58,13 @@ class GroupHost::Impl {
   /// Afterwards, no handler runs on the threads of the host.
   void end() {
     if (clients->is_closed()) return;
-    const bool is_busy = stop(hosting::stop_at_once()).has_value();
+    const bool is_busy = !stop(hosting::stop_at_once());
     clients->close();
+    const auto drain = [this] {
+      process.drain();
+      return true;
+    };
+    static_cast<void>(clients->settle(drain));
     process.drain();
     clients->deliver();
     if (!is_busy) return;
@@ -70,7 +77,7 @@ class GroupHost::Impl {
     for (std::future<void>& each : ends) each.get();
   }
 
-  hosting::Outcome stop(const StopOptions& options) {
+  Expected<> stop(const StopOptions& options) {
     const threads::ThreadPool::Blocking blocking;
     const std::lock_guard lock(stop_mutex);
     return hosting::wait_for(cluster.stop(options));
@@ -93,23 +100,23 @@ Result<std::unique_ptr<GroupHost>> start_host(HostSetup setup, std::string* reas
   if (!setup.logger) setup.logger = default_logger();
   const std::shared_ptr<Logger> logger = setup.logger;
   std::unique_ptr<GroupHost::Impl> impl;
-  hosting::Outcome failure;
+  Expected<> started;
   if (std::string problem = hosting::problem_of(setup); !problem.empty()) {
-    failure = Failure{errc::invalid_options, std::move(problem)};
+    started = failed(errc::invalid_options, std::move(problem));
   } else {
     try {
       impl = std::make_unique<GroupHost::Impl>(std::move(setup));
-      failure = hosting::wait_for(impl->cluster.start());
+      started = hosting::wait_for(impl->cluster.start());
     } catch (const std::system_error& thrown) {
-      failure = Failure{thrown.code(), thrown.what()};
+      started = failed(thrown.code(), thrown.what());
     }
   }
-  const std::error_code error = hosting::hand_out(failure, reason);
-  if (!failure) return std::unique_ptr<GroupHost>(new GroupHost(std::move(impl)));
+  const std::error_code error = hosting::hand_out(started, reason);
+  if (started) return std::unique_ptr<GroupHost>(new GroupHost(std::move(impl)));
   if (logger->is_enabled(LogLevel::error)) {
-    logger->log(LogLevel::error, "the host did not start: " + base::printable(failure->reason));
+    logger->log(LogLevel::error, "the host did not start: " + base::printable(started.error().reason));
   }
-  return {error, std::move(failure->reason)};
+  return {error, std::move(started.error().reason)};
 }
 
 GroupHost::GroupHost(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -137,10 +144,7 @@ std::vector<SetAsideReplica> GroupHost::set_aside() const {
 
 Result<Backup> GroupHost::back_up_set_aside(std::string_view id, std::string* reason) {
   if (hosting::WorkerRuntime::is_any_needed_here()) return hosting::hand_out(hosting::deadlock_failure(), reason);
-  std::string why;
-  Result<Backup> backup = hosting::wait_for(impl_->local.back_up(std::string(id), why));
-  if (reason != nullptr) *reason = backup ? std::string() : why;
-  return backup;
+  return hosting::result_of(hosting::wait_for(impl_->local.back_up(std::string(id))), reason);
 }
 
 std::error_code GroupHost::discard_set_aside(std::string_view id, std::string* reason) {
@@ -157,7 +161,7 @@ std::error_code GroupHost::set_options(const LiveOptions& change, std::string* r
   if (threads::ThreadPool::must_not_block()) return hosting::hand_out(hosting::deadlock_failure(), reason);
   const threads::ThreadPool::Blocking blocking;
   std::vector<std::future<std::error_code>> results;
-  hosting::Outcome outcome = impl_->local.set_options(change, [&](const hosting::Replica& replica) {
+  Expected<> outcome = impl_->local.set_options(change, [&](const hosting::Replica& replica) {
     std::promise<std::error_code> promise;
     results.push_back(promise.get_future());
     replica.handle->async_set_options(
@@ -176,9 +180,9 @@ Placement& GroupHost::placement() const {
   return impl_->cluster.placement();
 }
 
-Result<Applied> GroupHost::submit(GroupId group, Bytes command, SubmitOptions options) const {
+Result<Applied> GroupHost::submit(GroupId group, TextOrBytes command, SubmitOptions options) const {
   return wait_for_request(*impl_->clients, [&](Completion done) {
-    begin_submit(group, std::move(command), std::move(options), std::move(done));
+    begin_submit(group, std::move(command).to_bytes(), std::move(options), std::move(done));
   });
 }
 
@@ -186,9 +190,10 @@ OrderedClient GroupHost::ordered_client(GroupId group, Duration timeout) const {
   return impl_->clients->client(impl_->cluster.router_of(group).sequencer(group, timeout), handler_queue(group));
 }
 
-Result<Applied> GroupHost::query(GroupId group, std::string request, ReadOptions options) const {
-  return wait_for_request(*impl_->clients,
-                          [&](Completion done) { begin_query(group, std::move(request), options, std::move(done)); });
+Result<Applied> GroupHost::query(GroupId group, TextOrBytes request, ReadOptions options) const {
+  return wait_for_request(*impl_->clients, [&](Completion done) {
+    begin_query(group, std::move(request).to_string(), options, std::move(done));
+  });
 }
 
 Result<CommandBatch> GroupHost::read_commands(GroupId group, LogIndex from, FeedOptions options) const {

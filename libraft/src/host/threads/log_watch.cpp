@@ -1,6 +1,5 @@
 #include "host/threads/log_watch.hpp"
 
-#include "base/memory/retry.hpp"
 #include "base/printable.hpp"
 
 #include <fmt/format.h>
@@ -50,9 +49,9 @@ void LogWatch::watch(const LogFolders& logs) {
   while (!is_stopping_) {
     const Duration stall_max = stall_max_;
     const Duration interval = std::clamp(stall_max / kLooksInStall, kLookIntervalMin, kLookIntervalMax);
-    if (changed_.wait_for(lock, interval, [&] { return is_stopping_ || stall_max_ != stall_max; })) continue;
+    if (changed_.timed_wait(lock, interval, [&] { return is_stopping_ || stall_max_ != stall_max; })) continue;
     lock.unlock();
-    base::with_retries([&] { look(logs, stall_max); });
+    look(logs, stall_max);
     lock.lock();
   }
 }

@@ -5,11 +5,11 @@
 
 #include "host/data/log_folders.hpp"
 #include "host/group_table.hpp"
+#include "platform/condition.hpp"
 
 #include <libraft/logger.hpp>
 #include <libraft/types.hpp>
 
-#include <condition_variable>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -52,7 +52,7 @@ class LogWatch {
   std::map<std::string, Duration> handovers_;
 
   mutable std::mutex mutex_;
-  std::condition_variable changed_;
+  platform::Condition changed_;
   // By mutex_:
   Duration stall_max_ = Duration::max();
   std::vector<std::string> stalled_;

@@ -22,116 +22,102 @@ namespace {
 
 using hosting::hand_out;
 using hosting::HostCluster;
-using hosting::Outcome;
-using hosting::Planned;
 using hosting::Task;
 
 /// Sorts the ids, and drops repeated ones.
-Outcome tidy_groups(std::vector<GroupId>& groups) {
-  std::sort(groups.begin(), groups.end());
-  groups.erase(std::unique(groups.begin(), groups.end()), groups.end());
+Expected<> tidy_groups(std::vector<GroupId>& groups) {
+  std::ranges::sort(groups);
+  groups.erase(std::ranges::unique(groups).begin(), groups.end());
   if (groups.empty() || groups.front() != GroupId{}) return {};
-  return Failure{errc::invalid_argument, "the id of a group must not be 0"};
+  return failed(errc::invalid_argument, "the id of a group must not be 0");
 }
 
-Outcome check_host(const Peer& host) {
+Expected<> check_host(const Peer& host) {
   constexpr std::size_t kAddressBytesMax = 1024;
-  if (host.id == NodeId{}) return Failure{errc::invalid_argument, "the id of a host must not be 0"};
+  if (host.id == NodeId{}) return failed(errc::invalid_argument, "the id of a host must not be 0");
   if (host.address.size() <= kAddressBytesMax && transport::split_address(base::without_name(host.address))) return {};
-  return Failure{errc::invalid_argument, "the address must have a name and a port, such as 10.0.0.4:7000"};
+  return failed(errc::invalid_argument, "the address must have a name and a port, such as 10.0.0.4:7000");
 }
 
 // The tasks. Each does nothing until it is awaited.
 
-Task<Outcome> operation_task(HostCluster& cluster, placement::Operation operation, Duration timeout,
-                             Outcome failure = {}) {
-  if (!failure) failure = co_await cluster.run(std::move(operation), timeout);
-  co_return failure;
+Task<Expected<>> operation_task(HostCluster& cluster, placement::Operation operation, Duration timeout) {
+  co_return co_await cluster.run(std::move(operation), timeout);
 }
 
-Task<Outcome> creation_task(HostCluster& cluster, std::vector<GroupId> groups, PlacementOptions options) {
-  Outcome failure = tidy_groups(groups);
-  if (!failure) failure = co_await cluster.create(std::move(groups), std::move(options));
-  co_return failure;
+Task<Expected<>> creation_task(HostCluster& cluster, std::vector<GroupId> groups, PlacementOptions options) {
+  if (const Expected<> checked = tidy_groups(groups); !checked) co_return std::unexpected(checked.error());
+  co_return co_await cluster.create(std::move(groups), std::move(options));
 }
 
-Task<Outcome> deletion_task(HostCluster& cluster, std::vector<GroupId> groups, Duration timeout) {
-  Outcome failure = tidy_groups(groups);
-  return operation_task(cluster, placement::Delete{std::move(groups)}, timeout, std::move(failure));
+Task<Expected<>> deletion_task(HostCluster& cluster, std::vector<GroupId> groups, Duration timeout) {
+  if (const Expected<> checked = tidy_groups(groups); !checked) co_return std::unexpected(checked.error());
+  co_return co_await cluster.run(placement::Delete{std::move(groups)}, timeout);
 }
 
-Task<Outcome> addition_task(HostCluster& cluster, Peer host, Duration timeout) {
-  Outcome failure = check_host(host);
-  if (!failure) failure = co_await cluster.add(std::move(host), timeout);
-  co_return failure;
+Task<Expected<>> addition_task(HostCluster& cluster, Peer host, Duration timeout) {
+  if (const Expected<> checked = check_host(host); !checked) co_return std::unexpected(checked.error());
+  co_return co_await cluster.add(std::move(host), timeout);
 }
 
-Task<Outcome> resizing_task(HostCluster& cluster, placement::Resize resize, Duration timeout) {
-  Outcome failure = tidy_groups(resize.groups);
-  return operation_task(cluster, std::move(resize), timeout, std::move(failure));
+Task<Expected<>> resizing_task(HostCluster& cluster, placement::Resize resize, Duration timeout) {
+  if (const Expected<> checked = tidy_groups(resize.groups); !checked) co_return std::unexpected(checked.error());
+  co_return co_await cluster.run(std::move(resize), timeout);
 }
 
-Task<Outcome> restore_task(HostCluster& cluster, File& backup, PlacementOptions options) {
-  Outcome failure = tidy_groups(options.groups);
-  if (!failure) failure = co_await hosting::restore_groups(cluster, backup, std::move(options));
-  co_return failure;
+Task<Expected<>> restore_task(HostCluster& cluster, File& backup, PlacementOptions options) {
+  if (const Expected<> checked = tidy_groups(options.groups); !checked) co_return std::unexpected(checked.error());
+  co_return co_await hosting::restore_groups(cluster, backup, std::move(options));
 }
 
-Task<Planned> planning_task(HostCluster& cluster, RecoveryOptions options) {
-  Planned planned{tidy_groups(options.groups)};
-  if (!planned.failure) planned = co_await hosting::plan_recovery(cluster, std::move(options), NodeId());
-  co_return planned;
+Task<Expected<RecoveryPlan>> planning_task(HostCluster& cluster, RecoveryOptions options) {
+  if (const Expected<> checked = tidy_groups(options.groups); !checked) co_return std::unexpected(checked.error());
+  co_return co_await hosting::plan_recovery(cluster, std::move(options), NodeId());
 }
 
-Task<Planned> recovery_task(HostCluster& cluster, RecoveryPlan plan, Duration timeout) {
-  Planned planned{tidy_groups(plan.options.groups)};
-  if (!planned.failure) planned = co_await hosting::recover(cluster, std::move(plan), NodeId(), timeout);
-  co_return planned;
+Task<Expected<RecoveryPlan>> recovery_task(HostCluster& cluster, RecoveryPlan plan, Duration timeout) {
+  if (const Expected<> checked = tidy_groups(plan.options.groups); !checked) co_return std::unexpected(checked.error());
+  co_return co_await hosting::recover(cluster, std::move(plan), NodeId(), timeout);
 }
 
-Task<Outcome> own_recovery_task(HostCluster& cluster, std::vector<GroupId> groups, Duration timeout) {
-  Outcome failure = tidy_groups(groups);
-  if (!failure) failure = co_await hosting::recover_on_this_host(cluster, std::move(groups), timeout);
-  co_return failure;
+Task<Expected<>> own_recovery_task(HostCluster& cluster, std::vector<GroupId> groups, Duration timeout) {
+  if (const Expected<> checked = tidy_groups(groups); !checked) co_return std::unexpected(checked.error());
+  co_return co_await hosting::recover_on_this_host(cluster, std::move(groups), timeout);
 }
 
-Task<Outcome> giving_way_task(HostCluster& cluster, Incarnation other, Duration timeout) {
-  if (other == Incarnation{}) co_return Failure{errc::invalid_argument, "the id of a placement is never 0"};
-  const task::Future<Outcome> end;
-  cluster.placer().give_way(other, timeout, [end](Outcome outcome) { end.set(std::move(outcome)); });
-  Outcome failure = co_await end.get();
-  co_return failure;
+Task<Expected<>> giving_way_task(HostCluster& cluster, Incarnation other, Duration timeout) {
+  if (other == Incarnation{}) co_return failed(errc::invalid_argument, "the id of a placement is never 0");
+  const task::Future<Expected<>> end;
+  cluster.placer().give_way(other, timeout, [end](Expected<> outcome) { end.set(std::move(outcome)); });
+  co_return co_await end.get();
 }
 
 // The two ways to run them.
 
-std::error_code block_on(Task<Outcome> task, std::string* reason) {
+std::error_code block_on(Task<Expected<>> task, std::string* reason) {
   if (hosting::WorkerRuntime::is_any_needed_here()) return hand_out(hosting::deadlock_failure(), reason);
   return hand_out(hosting::wait_for(std::move(task)), reason);
 }
 
-Result<RecoveryPlan> block_on(Task<Planned> task, std::string* reason) {
+Result<RecoveryPlan> block_on(Task<Expected<RecoveryPlan>> task, std::string* reason) {
   if (hosting::WorkerRuntime::is_any_needed_here()) return hand_out(hosting::deadlock_failure(), reason);
-  Planned planned = hosting::wait_for(std::move(task));
-  const std::error_code error = hand_out(planned.failure, reason);
-  return error ? Result<RecoveryPlan>(error) : std::move(planned.plan);
+  return hosting::result_of(hosting::wait_for(std::move(task)), reason);
 }
 
-void complete(detail::Completion<std::error_code, std::string>& done, Outcome outcome) {
-  outcome ? done(outcome->error, std::move(outcome->reason)) : done({}, {});
+void complete(detail::Completion<std::error_code, std::string>& done, Expected<> outcome) {
+  outcome ? done({}, {}) : done(outcome.error().error, std::move(outcome.error().reason));
 }
 
-void complete(detail::Completion<std::error_code, RecoveryPlan, std::string>& done, Planned planned) {
-  Outcome& failure = planned.failure;
-  failure ? done(failure->error, {}, std::move(failure->reason)) : done({}, std::move(planned.plan), {});
+void complete(detail::Completion<std::error_code, RecoveryPlan, std::string>& done, Expected<RecoveryPlan> plan) {
+  plan ? done({}, *std::move(plan), {}) : done(plan.error().error, {}, std::move(plan.error().reason));
 }
 
 template <class T, class Done>
 void spawn_call(task::TaskGroup& tasks, Task<T> task, Done done) {
   const auto shared = std::make_shared<Done>(std::move(done));
   const auto end = [shared](T result) { complete(*shared, std::move(result)); };
-  const auto fail = [end] { end(T{node::failure_by_exception()}); };
-  if (!tasks.spawn(std::move(task), end, fail)) end(T{hosting::stop_failure()});
+  const auto fail = [end] { end(std::unexpected(node::failure_by_exception())); };
+  if (!tasks.spawn(std::move(task), end, fail)) end(hosting::stop_failure());
 }
 
 /// Only a GroupHost hands its Placement out.
@@ -141,7 +127,7 @@ hosting::ThreadedProcess& process_of(HostCluster& cluster) {
 
 }  // namespace
 
-// NOLINTBEGIN(performance-unnecessary-value-param): released signatures take the options by value
+// NOLINTBEGIN(performance-unnecessary-value-param): the public signatures take the options by value
 std::error_code Placement::create_groups(std::vector<GroupId> groups, PlacementOptions options, std::string* reason) {
   return block_on(creation_task(cluster_, std::move(groups), std::move(options)), reason);
 }
@@ -271,9 +257,7 @@ PlacementStatus Placement::status() const {
   using GroupState = placement::GroupEntry::State;
   const std::shared_ptr<const placement::ClusterMap> map = cluster_.placer().map().copy();
   PlacementStatus status{{}, {}, map->rebalance != LogIndex{}};
-  const Status own = cluster_.placer().status_of(routing::kPlacementGroup).value_or(Status());
-  status.log_last = own.log_last;
-  status.is_upgraded = own.versions.state_machine >= placement::kConditionsPlacementVersion;
+  status.log_last = cluster_.placer().status_of(routing::kPlacementGroup).value_or(Status()).log_last;
   for (const auto& [id, host] : map->hosts) {
     if (host.state == HostState::removed) continue;
     status.hosts.push_back({id, host.address, host.zone, host.has_joined, host.state == HostState::draining,

@@ -13,15 +13,22 @@
 #include <utility>
 
 namespace libraft::hosting {
+namespace {
 
-ThreadedProcess::ThreadedProcess(const HostSetup& setup)
+/// The threads for calls of the log that block, such as reads. Ordinary writes need none.
+constexpr std::size_t kDiskThreads = 4;
+
+}  // namespace
+
+ThreadedProcess::ThreadedProcess(const HostSetup& setup, const std::shared_ptr<detail::ClientGate>& gate)
     : setup_(setup),
       workers_(setup.budget, setup.logger),
       disk_workers_(std::make_shared<DiskWorkers>(
-          DiskWorkers::Options{setup.budget.disk_threads + setup.budget.snapshots_max, setup.budget.snapshots_max})),
+          DiskWorkers::Options{kDiskThreads + setup.budget.snapshots_max, setup.budget.snapshots_max})),
       files_(posix_file_system()),
       log_watch_(setup.id, setup.logger) {
   while (runtimes_.size() < workers_.all().size()) runtimes_.push_back(runtime_on(runtimes_.size(), disk_));
+  for (const auto& of_router : runtimes_) of_router->gate = gate;
   for (auto* const tasks : {&calls_, &restores_}) tasks->emplace(*runtimes_.emplace_back(runtime_on(0, disk_)));
 }
 
@@ -45,7 +52,7 @@ SharedLogOptions ThreadedProcess::log_options() {
   return options;
 }
 
-Outcome ThreadedProcess::listen() {
+Expected<> ThreadedProcess::listen() {
   TcpOptions options;
   options.listen = setup_.listen.empty() ? std::string(base::without_name(own_address(setup_))) : setup_.listen;
   options.tls = setup_.tls;
@@ -54,8 +61,7 @@ Outcome ThreadedProcess::listen() {
   // The options of a group are unknown until it starts, so the port takes the largest commands that any may allow.
   if (std::exchange(message_bytes_, options.message_bytes_max) == options.message_bytes_max)
     options.message_bytes_max = TransportLimits().message_bytes_max;
-  // Each worker with connections opens two to each peer. All hosts together use half of what a peer accepts,
-  // even if its release counts all of them.
+  // Each worker with connections opens two to each peer. All hosts together use half of what a peer accepts.
   const std::size_t peers = std::max<std::size_t>(setup_.members.size() - 1, 1);
   auto connected = workers_.all();
   connected.resize(std::clamp<std::size_t>(options.incoming_connections_max / (4 * peers), 1, connected.size()));
@@ -69,7 +75,7 @@ Outcome ThreadedProcess::listen() {
   return failure_of(error, "the transport could not be started", tcp_->error_detail());
 }
 
-void ThreadedProcess::probe(const Peer& host, std::function<void(Outcome)> done) {
+void ThreadedProcess::probe(const Peer& host, std::function<void(Expected<>)> done) {
   const std::lock_guard lock(mutex_);
   tcp_ ? tcp_->probe(host, std::move(done)) : done(stop_failure());
 }
@@ -79,7 +85,7 @@ std::unique_ptr<runtime::NodeRuntime> ThreadedProcess::runtime_on(
   return std::make_unique<WorkerRuntime>(workers_.all()[worker], disk_, std::move(background));
 }
 
-Result<Replica> ThreadedProcess::make_node(Parts parts, std::string& reason) {
+Expected<Replica> ThreadedProcess::make_node(Parts parts) {
   const GroupId group = parts.options.group;
   const bool is_of_user = !parts.components.transport;
   const std::size_t worker = is_of_user ? workers_.assign(group, parts.options.preferred_leader == setup_.id) : 0;
@@ -88,11 +94,11 @@ Result<Replica> ThreadedProcess::make_node(Parts parts, std::string& reason) {
     parts.components.transport =
         tcp_->limited_transport_on(worker, std::max(message_bytes_, parts.options.core.command_bytes_max));
   const Duration stall_max = parts.options.disk_stall_max;
-  auto node = detail::NodeFactory::create(
-      std::move(parts.options), std::move(parts.components), [&] { return runtime_on(worker, background); },
-      {std::move(parts.budget), parts.space}, &reason);
+  auto node = detail::NodeFactory::create(std::move(parts.options), std::move(parts.components),
+                                          [&] { return runtime_on(worker, background); },
+                                          {std::move(parts.budget), parts.space});
   if (!node && is_of_user) workers_.release(group);
-  if (!node) return node.error();
+  if (!node) return std::unexpected(std::move(node).error());
   if (is_of_user) {
     log_watch_.add_limit(stall_max);
     const std::lock_guard lock(mutex_);
@@ -143,8 +149,7 @@ void ThreadedProcess::close() {
 }
 
 void ThreadedProcess::drain() {
-  for (task::TaskGroup* const tasks : {&calls(), &restores()})
-    base::with_retries([tasks] { static_cast<void>(wait_for(tasks->join())); });
+  for (task::TaskGroup* const tasks : {&calls(), &restores()}) static_cast<void>(wait_for(tasks->join()));
   for (const auto& runtime : runtimes_) runtime->shut_down();
 }
 

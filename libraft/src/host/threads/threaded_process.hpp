@@ -25,7 +25,7 @@ namespace libraft::hosting {
 class ThreadedProcess final : public Process {
  public:
   /// Throws std::system_error if a thread cannot be created.
-  explicit ThreadedProcess(const HostSetup& setup);
+  ThreadedProcess(const HostSetup& setup, const std::shared_ptr<detail::ClientGate>& gate);
   virtual ~ThreadedProcess() = default;
   ThreadedProcess(const ThreadedProcess&) = delete;
   ThreadedProcess& operator=(const ThreadedProcess&) = delete;
@@ -44,10 +44,10 @@ class ThreadedProcess final : public Process {
   void watch(std::shared_ptr<GroupTable> table, std::shared_ptr<const LogFolders> logs) override {
     log_watch_.start(std::move(table), std::move(logs));
   }
-  [[nodiscard]] Outcome listen() override;
+  [[nodiscard]] Expected<> listen() override;
   [[nodiscard]] std::unique_ptr<Transport> transport() override { return tcp_->transport_on(0); }
-  void probe(const Peer& host, std::function<void(Outcome)> done) override;
-  [[nodiscard]] Result<Replica> make_node(Parts parts, std::string& reason) override;
+  void probe(const Peer& host, std::function<void(Expected<>)> done) override;
+  [[nodiscard]] Expected<Replica> make_node(Parts parts) override;
   void on_stopping(GroupId group) override;
   void on_stopped(GroupId group) override;
   [[nodiscard]] std::size_t workers() const override { return workers_.all().size(); }

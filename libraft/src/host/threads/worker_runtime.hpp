@@ -1,7 +1,6 @@
 // WorkerRuntime: the runtime of a group in a host. Its protocol lane is an actor of a worker.
 #pragma once
 
-#include "base/memory/retry.hpp"
 #include "host/threads/disk_workers.hpp"
 #include "runtime/node_runtime.hpp"
 #include "threads/worker.hpp"
@@ -43,6 +42,10 @@ class WorkerRuntime final : private threads::Worker::Actor, public runtime::Node
   void pause(Duration time) override { DiskWorkers::pause(*background_, time); }
   [[nodiscard]] bool is_stuck() const override { return worker_->is_stuck(); }
   [[nodiscard]] bool is_needed_here() const override;
+  [[nodiscard]] bool wait_for_protocol(Duration /*limit*/) override {
+    static_cast<void>(worker_->wait_for_calls(*this));
+    return true;
+  }
   void shut_down() override;
   void abandon() override;
   void wait_for_lanes() override { worker_->wait_for_jobs(*this); }
@@ -68,7 +71,7 @@ class WorkerRuntime final : private threads::Worker::Actor, public runtime::Node
   node::Node* node_ = nullptr;
   const std::shared_ptr<threads::Worker> worker_;
   std::array<Job*, kLaneCount> running_{};  // in the order of Lane
-  base::Retrying<std::vector, Queued> queued_;
+  std::vector<Queued> queued_;
   int slowness_ = 0;  // of the last jobs of the apply lane; used by that lane while it has one
   threads::TimerQueue::Timer timer_;
   bool may_arm_ = true;  // used by the protocol lane
