@@ -7,6 +7,7 @@
 #include "checks/invariant_names.hpp"
 #include "fuzz/fuzz.hpp"
 #include "map_service.hpp"
+#include "simulation/node_access.hpp"
 
 #include <libraft/error.hpp>
 #include <libraft/testkit/simulation.hpp>
@@ -43,7 +44,12 @@ constexpr std::size_t kClients = 4;
   std::abort();
 }
 
-SimulationOptions options_of(Choices& choices) {
+struct Setup {
+  SimulationOptions options;
+  base::Limits limits;
+};
+
+Setup setup_of(Choices& choices) {
   const std::uint8_t first = choices.byte();
   const std::uint8_t second = choices.byte();
   SimulationOptions options;
@@ -56,10 +62,9 @@ SimulationOptions options_of(Choices& choices) {
   core.check_quorum = (first & 0x20) == 0;
   core.entry_cache_bytes = (first & 0x40) != 0 ? 0 : 1u << 20;
   core.snapshot_after_entries = (first & 0x80) != 0 ? 0 : 3 + second % 8;
-  core.snapshot_chunk_bytes = (second & 0x80) != 0 ? 64 : 4096;
   core.trailing_entries = second / 8 % 4;
   core.append_entries_max = 1 + second / 32 % 4;
-  return options;
+  return {options, {.snapshot_chunk_bytes = (second & 0x80) != 0 ? 64u : 4096u}};
 }
 
 LinkFaults links_of(std::uint8_t byte) {
@@ -87,14 +92,15 @@ class TextSink final : public SnapshotSink {
 
 class Plan final : private Watcher {
  public:
-  Plan(const SimulationOptions& options, Choices choices)
+  Plan(const Setup& setup, Choices choices)
       : choices_(choices),
         model_(std::make_unique<raft_sim::MapMachine>()),
         disks_([this](NodeId id) { return cluster_.is_damaged(id) ? nullptr : cluster_.disk(id); },
                wal_storages().make),
         checks_({&model_, &disks_}),
         cluster_(
-            options, [this](NodeId id) { return make_machine(id); }, wal_storages()) {
+            setup.options, [this](NodeId id) { return make_machine(id); }, wal_storages()) {
+    set_limits(cluster_, [limits = setup.limits](NodeId) { return limits; });
     watch(cluster_, checks_);
     watch(cluster_, *this);
   }
@@ -456,7 +462,7 @@ std::vector<std::string> libraft::fuzz::seeds() {
 
 int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   Choices choices(data, size);
-  const SimulationOptions options = options_of(choices);
-  Plan(options, choices).run();
+  const Setup setup = setup_of(choices);
+  Plan(setup, choices).run();
   return 0;
 }

@@ -58,7 +58,6 @@ TEST_CASE("the leader of a large group sends little more when a third of its mem
   options.core.heartbeat_interval = 250ms;
   options.core.election_timeout = 2s;
   options.adjust = [](NodeId /*node*/, NodeOptions& own) {
-    own.founds_with_newest_versions = true;
     std::vector<Peer>& voters = own.bootstrap.value().voters;
     own.bootstrap->learners.assign(voters.begin() + 5, voters.end());
     voters.resize(5);

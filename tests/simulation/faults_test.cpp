@@ -1,6 +1,7 @@
 // A simulated cluster with lost and repeated messages, partitions, pauses and crashes. Acknowledged writes survive,
 // refused writes are never applied, and reads are never stale. After healing, all nodes are equal and all requests have
 // completed.
+#include "simulation/node_access.hpp"
 #include "support/catch.hpp"
 
 #include <libraft/error.hpp>
@@ -70,11 +71,8 @@ SimulationOptions swarm(std::uint64_t seed) {
   options.work_delay_max = milliseconds(1 + draw(20));
   options.core.snapshot_after_entries = draw(2) == 0 ? 0 : 3 + draw(30);
   options.core.trailing_entries = draw(2) == 0 ? 0 : draw(20);
-  options.core.snapshot_chunk_bytes = 1 + draw(200);
   options.core.entry_cache_bytes = draw(2) == 0 ? 0 : 1u << 20;
   options.core.append_entries_max = 1 + draw(20);
-  options.core.in_flight_messages_max = 1 + draw(10);
-  options.core.apply_entries_max = 1 + draw(10);
   options.core.pre_vote = draw(5) != 0;
   return options;
 }
@@ -88,6 +86,10 @@ class FaultRun {
             options_, [this](NodeId id) { return make_machine(id); }, memory_storages()) {}
 
   void run() {
+    const base::Limits limits{.in_flight_messages_max = static_cast<std::size_t>(1 + draw_(10)),
+                              .apply_entries_max = static_cast<std::size_t>(1 + draw_(10)),
+                              .snapshot_chunk_bytes = static_cast<std::size_t>(1 + draw_(200))};
+    set_limits(cluster_, [limits](NodeId) { return limits; });
     cluster_.start_all();
     for (int round = 0; round < 200; ++round) {
       disturb();

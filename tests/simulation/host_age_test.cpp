@@ -40,8 +40,7 @@ struct Hosts {
   /// Returns the reason of the failure, or "done".
   std::string run(const placement::Operation& operation) {
     std::string end;
-    first().placer().run(operation, 2min,
-                         [&end](const hosting::Outcome& failure) { end = failure ? failure->reason : "done"; });
+    first().placer().run(operation, 2min, [&end](const Expected<>& done) { end = placed::reason_or_done(done); });
     simulated.run_until([&end] { return !end.empty(); }, 3min);
     return end;
   }
@@ -138,7 +137,7 @@ TEST_CASE("a host keeps its replicas while it starts them one by one, but not if
   const std::uint64_t before = replicas();
   scene.fleet.run_for(1s);
   slow.crash();
-  slow.setup.budget.starts_max = 1;
+  slow.machine.starts_max = 1;
   slow.start();
   const auto is_loading = [&] { return other.cluster()->placer().map().copy()->find(slow.id())->is_loading; };
   // The host makes the node of a group while it waits for the start of the one before.

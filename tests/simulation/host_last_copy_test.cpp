@@ -25,7 +25,7 @@ std::optional<SetAsideReplica> cut_group_on(const SimulatedHost& host) {
 std::string outcome_of_discard(Scene& scene, SimulatedHost& host, const std::string& id) {
   std::string reason;
   host.call(hosting::discard_unless_last(*host.cluster(), id),
-            [&reason](const hosting::Outcome& failure) { reason = failure ? failure->reason : "done"; });
+            [&reason](const Expected<>& done) { reason = reason_or_done(done); });
   scene.fleet.run_until([&reason] { return !reason.empty(); }, kPatience);
   return reason;
 }
@@ -37,13 +37,13 @@ TEST_CASE("a plan names a volume that is too small for the recovery, before anyt
   for (const NodeId id : {scene.voters.at(1), scene.voters.at(2)}) scene.faults.hold_down(id, kLongOutage);
   scene.fleet.run_for(2s);
   scene.victim().machine.disk.disk.fill(1024);
-  std::optional<hosting::Planned> result;
+  std::optional<Expected<RecoveryPlan>> result;
   Recoveries::Call call;
-  call.done = [&result](const hosting::Planned& planned) { result = planned; };
+  call.done = [&result](const Expected<RecoveryPlan>& planned) { result = planned; };
   scene.recoveries.begin(scene.victim(), std::move(call));
   REQUIRE(scene.fleet.run_until([&result] { return result.has_value(); }, kPatience));
-  const hosting::Planned planned = result.value_or(hosting::Planned());
-  const std::string reason = planned.failure ? planned.failure->reason : planned.plan.groups.at(0).reason;
+  const Expected<RecoveryPlan> planned = result.value_or(RecoveryPlan());
+  const std::string reason = planned ? planned->groups.at(0).reason : planned.error().reason;
   CAPTURE(reason);
   CHECK(reason.find("Make room") != std::string::npos);
   CHECK(scene.set_aside() == 0);

@@ -18,8 +18,7 @@ bool has_removed(SimulatedHost& host, NodeId id) {
 /// Returns the reason of the failure, or "done".
 std::string outcome_of(Scene& scene, SimulatedHost& host, const placement::Operation& operation) {
   std::string reason;
-  host.cluster()->placer().run(
-      operation, 2s, [&reason](const hosting::Outcome& failure) { reason = failure ? failure->reason : "done"; });
+  host.cluster()->placer().run(operation, 2s, [&reason](const Expected<>& done) { reason = reason_or_done(done); });
   scene.fleet.run_until([&reason] { return !reason.empty(); }, kPatience);
   return reason;
 }
@@ -118,8 +117,8 @@ TEST_CASE("a host takes nothing along when it leaves its own cluster for the rea
   const placement::Operation endless = placement::Create{{{2}}};
   spare.machine.new_replicas_hang_until = scene.stage.now() + 8s;
   REQUIRE(outcome_of(scene, spare, placement::Create{{{2}}}) != "done");
-  spare.cluster()->placer().run(
-      endless, kPatience, [&ended](const hosting::Outcome& failure) { ended = failure.value_or(Failure()).error; });
+  spare.cluster()->placer().run(endless, kPatience,
+                                [&ended](const Expected<>& done) { ended = done.error_or(Failure()).error; });
   REQUIRE(spare.local()->store.replicas_of({2}).empty());
   spare.machine.new_replicas_hang_until = {};
 
@@ -186,7 +185,7 @@ TEST_CASE("a call that times out just after its cancellation reports the cancell
   std::error_code ended;
   placement::Placer& placer = caller.cluster()->placer();
   placer.run(placement::Remove{scene.voters.at(1)}, 10s,
-             [&ended](const hosting::Outcome& failure) { ended = failure.value_or(Failure()).error; });
+             [&ended](const Expected<>& done) { ended = done.error_or(Failure()).error; });
   scene.fleet.run_for(2s);
   scene.calls.ask(scene.fleet.host(scene.voters.at(2)), placement::Cancel{});
   REQUIRE(scene.fleet.run_until([&placer] { return placer.map().copy()->cancelled != LogIndex{}; }, 2s));

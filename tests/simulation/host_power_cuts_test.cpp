@@ -96,7 +96,7 @@ TEST_CASE("a power failure at any file call loses nothing while a host restores 
     for (const NodeId id : {scene.voters.at(1), scene.voters.at(2)}) scene.faults.hold_down(id, kLongOutage);
     scene.fleet.run_for(1s);
     scene.calls.restore(scene.victim(), kCutGroup,
-                        [&scene](const hosting::Outcome& failure) { scene.has_ended = !failure; });
+                        [&scene](const Expected<>& done) { scene.has_ended = done.has_value(); });
   };
   CHECK(cut_each_call({5, begin, [](Scene& scene) { return scene.has_ended; }}) > 50);
 }

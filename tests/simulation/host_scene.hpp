@@ -55,7 +55,7 @@ struct Scene {
   }
   void begin_recovery(SimulatedHost& host) {
     Recoveries::Call call;
-    call.done = [this](const hosting::Planned& planned) { has_ended = !planned.failure; };
+    call.done = [this](const Expected<RecoveryPlan>& planned) { has_ended = planned.has_value(); };
     recoveries.begin(host, std::move(call));
   }
   /// The victim has writes that the survivor lacks, and is down during the recovery.

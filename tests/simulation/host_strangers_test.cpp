@@ -106,7 +106,7 @@ TEST_CASE("a first voter takes no entries from a stranger's group with its id, a
       fleet.run_for(1s);
       bool is_recovered = false;
       Recoveries::Call call;
-      call.done = [&is_recovered](const hosting::Planned& planned) { is_recovered = !planned.failure; };
+      call.done = [&is_recovered](const Expected<RecoveryPlan>& planned) { is_recovered = planned.has_value(); };
       recoveries.begin(survivor, std::move(call));
       REQUIRE(fleet.run_until([&] { return is_recovered; }, kPatience));
       calls.ask(survivor, placement::Create{{kCutGroup}, kFactor});

@@ -19,8 +19,8 @@ TEST_CASE("a new replica begins in the term of the removed one and has no vote i
   scene.faults.split({host.id()}, kLongOutage);
   scene.fleet.run_for(1s);
   const Status before = host.status(kCutGroup);
-  const auto complete = [&](task::Task<hosting::Outcome> task) {
-    host.call(std::move(task), [](const hosting::Outcome& failure) { CHECK_FALSE(failure.has_value()); });
+  const auto complete = [&](task::Task<Expected<>> task) {
+    host.call(std::move(task), [](const Expected<>& done) { CHECK(done.has_value()); });
     REQUIRE(scene.fleet.run_until([&host] { return !host.is_busy(); }, kPatience));
   };
   std::vector<placement::Removal> removals{

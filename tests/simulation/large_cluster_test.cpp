@@ -31,11 +31,10 @@ struct Zoned {
     for (std::uint64_t id = 1; id <= hosts; ++id) simulated.start({id});
     REQUIRE(simulated.run_until([this] { return simulated.cluster({1}) != nullptr; }, 10s));
     for (std::uint64_t id = 1; id <= 25 * hosts; ++id) groups.push_back({id});
-    std::optional<hosting::Outcome> created;
-    observer().placer().run(placement::Create{groups}, 2min,
-                            [&created](const hosting::Outcome& end) { created = end; });
+    std::optional<Expected<>> created;
+    observer().placer().run(placement::Create{groups}, 2min, [&created](const Expected<>& end) { created = end; });
     REQUIRE(simulated.run_until([&created] { return created.has_value(); }, 3min));
-    REQUIRE(created->value_or(Failure()).reason.empty());
+    REQUIRE(created->has_value());
   }
 
   [[nodiscard]] hosting::HostCluster& observer() const { return *simulated.cluster({1}); }

@@ -1,5 +1,6 @@
 // A large state reaches a node that was away, although clients write, newer snapshots are taken, and the transfer is
 // interrupted.
+#include "simulation/node_access.hpp"
 #include "support/catch.hpp"
 
 #include <libraft/error.hpp>
@@ -48,6 +49,7 @@ struct Scene {
   Scene()
       : cluster(
             options(), [](NodeId) { return std::make_unique<LargeCounter>(); }, testkit::wal_storages()) {
+    set_limits(cluster, [](NodeId) { return base::Limits{.snapshot_chunk_bytes = 1000}; });
     cluster.start_all();
     REQUIRE(cluster.run_until([&] { return cluster.leader() != NodeId{}; }, seconds(10)));
     leader = cluster.leader();
@@ -65,7 +67,6 @@ struct Scene {
     options.core.snapshot_after_entries = 10;
     options.core.trailing_entries = 0;
     options.core.trailing_entries_for_followers_max = 0;
-    options.core.snapshot_chunk_bytes = 1000;
     options.core.snapshot_bytes_per_second_max = 20'000;
     return options;
   }
@@ -135,6 +136,7 @@ TEST_CASE("a follower needs no snapshot while the log behind a large one reaches
     options.core.snapshot_bytes_per_trailing_entry = 1000;
     Simulation cluster(
         options, [](NodeId) { return std::make_unique<LargeCounter>(120'000); }, testkit::wal_storages());
+    set_limits(cluster, [](NodeId) { return base::Limits{.snapshot_chunk_bytes = 1000}; });
     cluster.start_all();
     REQUIRE(cluster.run_until([&] { return cluster.leader() != NodeId{}; }, seconds(10)));
     const NodeId leader = cluster.leader();

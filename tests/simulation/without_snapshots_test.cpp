@@ -42,7 +42,7 @@ TEST_CASE("a service without snapshots passes the simulation") {
   CHECK(validate(unsaved_service(), options) == "A run with a placement needs snapshots.");
 }
 
-TEST_CASE("a node without snapshots fails on a damaged log only if its peers are too old to repair it") {
+TEST_CASE("a node without snapshots repairs a damaged log, also with peers of the previous release") {
   const bool has_old_peers = GENERATE(false, true);
   SimulateOptions options;
   options.faults = std::vector<std::string>{"disk.rot"};
@@ -56,7 +56,7 @@ TEST_CASE("a node without snapshots fails on a damaged log only if its peers are
   INFO(to_text(report));
   CHECK(report.violations.empty());
   CHECK(report.marks.at("repair_begun") > 0);
-  CHECK(report.waivers.contains("applied_entries_lost") == has_old_peers);
+  CHECK(!report.waivers.contains("applied_entries_lost"));
 }
 
 TEST_CASE("a group without snapshots moves to another host") {

@@ -31,7 +31,7 @@ struct Bounds {
     options().append_bytes_max = 100;
     options().snapshot_chunk_bytes = 4;
   }
-  CoreOptions& options() { return stage.memory(kOne).options; }
+  base::CoreSettings& options() { return stage.memory(kOne).options; }
   core::Leader& leader() { return std::get<core::Leader>(stage.memory(kOne).role); }
   std::string look() {
     check.on_stepped(kOne, stage.cores.at(kOne));
@@ -62,7 +62,7 @@ struct Bounds {
   }
 
   Stage stage;
-  NodeOptions node_options;
+  base::NodeSettings node_options;
   BoundsCheck check{stage.ledger, 10};
 };
 
@@ -209,13 +209,14 @@ TEST_CASE("iB3: a large state may wait longer for its next snapshot") {
 
 TEST_CASE("iB1: queues of a node may reach their bounds and not exceed them") {
   Bounds bounds;
-  NodeOptions& options = bounds.node_options;
+  base::NodeSettings& options = bounds.node_options;
+  options = base::NodeSettings({}, bounds.options());
   options.inbox_messages_max = 4;
   options.inbox_bytes_max = 100;
   options.write_bytes_max = 50;
   options.core = bounds.options();
-  options.core.apply_bytes_max = 60;
-  options.core.in_flight_bytes_max = 4 * options.core.snapshot_chunk_bytes;
+  options.apply_bytes_max = 60;
+  options.core.in_flight_bytes_max = 4 * options.snapshot_chunk_bytes;
   bounds.options().command_bytes_max = 8;
   node::Gauges legal;
   node::Gauges crime;

@@ -2,6 +2,7 @@
 #include "checks/checks.hpp"
 #include "checks/disk_view.hpp"
 #include "checks/invariant_names.hpp"
+#include "simulation/node_access.hpp"
 #include "simulation/simulated_events.hpp"
 #include "support/catch.hpp"
 #include "unit/testkit/simulation_fixture.hpp"
@@ -79,6 +80,7 @@ class Run {
         checks_({&model_, &view_, 64, 1000000, false}),
         simulation_(options(seed), std::move(machine), storage(flaw)) {
     watch(simulation_, checks_);
+    set_limits(simulation_, [seed](NodeId) { return limits(static_cast<std::size_t>(seed)); });
     simulation_.start_all();
     for (std::uint64_t client = 1; client <= 3; ++client) act(client);
   }
@@ -111,12 +113,14 @@ class Run {
     options.core.snapshot_after_entries = 10 + seed % 20;
     options.core.trailing_entries = seed % 7;
     options.core.trailing_entries_for_followers_max = seed % 20;
-    options.core.snapshot_chunk_bytes = 8 + seed % 50;
     options.core.append_entries_max = 1 + seed % 5;
-    options.core.in_flight_messages_max = 1 + seed % 8;
-    options.core.apply_entries_max = 1 + seed % 4;
     options.core.entry_cache_bytes = seed % 3 == 0 ? 0 : 4096;
     return options;
+  }
+  static base::Limits limits(std::size_t seed) {
+    return {.in_flight_messages_max = 1 + seed % 8,
+            .apply_entries_max = 1 + seed % 4,
+            .snapshot_chunk_bytes = 8 + seed % 50};
   }
   static DiskStorage storage(Flaw flaw) {
     DiskStorage storage;

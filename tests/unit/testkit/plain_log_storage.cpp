@@ -142,6 +142,8 @@ class PlainLogStorage final : public Storage {
  public:
   PlainLogStorage(FileSystem& files, LogFlaw flaw) : files_(files), flaw_(flaw) {}
 
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
+
   Result<std::optional<RecoveredState>> open() override {
     close();
     if (const auto error = files_.create_directories(kFolder)) return error;

@@ -174,6 +174,8 @@ class WholeFileStorage final : public Storage {
   WholeFileStorage(FileSystem& files, Flaw flaw) : files_(files), flaw_(flaw) {}
   ~WholeFileStorage() override { close(); }
 
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
+
   Result<std::optional<RecoveredState>> open() override {
     close();
     if (const auto error = files_.create_directories(kFolder)) return error;

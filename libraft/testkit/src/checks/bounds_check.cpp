@@ -93,7 +93,7 @@ void BoundsCheck::note_transfers(NodeId node, const core::State& state) {
 
 void BoundsCheck::judge_apply(NodeId node, const core::State& state) {
   const core::Applying& applying = state.applying;
-  const CoreOptions& options = state.options;
+  const base::CoreSettings& options = state.options;
   const LogIndex restored = state.snapshots.newest ? state.snapshots.newest->last.index : LogIndex{};
   const std::uint64_t entries = applying.handed_out.value - applying.applied.value;
   if (applying.applied >= restored && entries > 2 * options.apply_entries_max) {
@@ -113,7 +113,7 @@ void BoundsCheck::judge_leader(NodeId node, const core::State& state) {
   }
   const auto* leader = std::get_if<core::Leader>(&state.role);
   if (leader == nullptr) return;
-  const CoreOptions& options = state.options;
+  const base::CoreSettings& options = state.options;
   if (leader->proposals.bytes() > options.uncommitted_bytes_max && leader->proposals.count() > 1) {
     report("iB1", node, fmt::format("{} bytes are proposed but not applied", leader->proposals.bytes()));
   }
@@ -139,7 +139,7 @@ void BoundsCheck::judge_leader(NodeId node, const core::State& state) {
 void BoundsCheck::judge_relayed(NodeId node, const core::State& state) {
   const auto* leader = std::get_if<core::Leader>(&state.role);
   if (leader == nullptr || state.detours.empty()) return static_cast<void>(relayed_.erase(node));
-  const CoreOptions& options = state.options;
+  const base::CoreSettings& options = state.options;
   const std::size_t bytes_max = options.append_bytes_max * 5 / 4 + entry_bytes_max(options);
   const std::map<NodeId, LogIndex> before = std::exchange(relayed_[node], {});
   for (const core::Detour& detour : state.detours) {
@@ -163,7 +163,7 @@ void BoundsCheck::judge(NodeId node, std::string_view what, std::size_t value, s
   if (value > max) report("iB1", node, fmt::format("{} {}; at most {} are allowed", value, what, max));
 }
 
-void BoundsCheck::on_gauges(NodeId node, const NodeOptions& options, const node::Gauges& gauges) {
+void BoundsCheck::on_gauges(NodeId node, const base::NodeSettings& options, const node::Gauges& gauges) {
   judge_requests(node, options, gauges);
   judge_storage(node, options, gauges);
   judge_machine(node, options, gauges);
@@ -171,7 +171,7 @@ void BoundsCheck::on_gauges(NodeId node, const NodeOptions& options, const node:
 }
 
 /// A single message or request may have any size.
-void BoundsCheck::judge_requests(NodeId node, const NodeOptions& options, const node::Gauges& gauges) {
+void BoundsCheck::judge_requests(NodeId node, const base::NodeSettings& options, const node::Gauges& gauges) {
   const std::size_t items_max = options.inbox_messages_max;
   judge(node, "messages were in the inbox", gauges.messages.count, items_max);
   judge(node, "requests were in the inbox", gauges.requests.count, items_max);
@@ -184,7 +184,7 @@ void BoundsCheck::judge_requests(NodeId node, const NodeOptions& options, const 
   judge(node, "requests wait", gauges.requests_waiting, items_max + kTransfersMax);
 }
 
-void BoundsCheck::judge_storage(NodeId node, const NodeOptions& options, const node::Gauges& gauges) {
+void BoundsCheck::judge_storage(NodeId node, const base::NodeSettings& options, const node::Gauges& gauges) {
   if (gauges.write.count > 1) judge(node, "bytes are in one write", gauges.write.bytes, options.write_bytes_max);
   judge(node, "messages wait for a write", gauges.held_messages, node::Sender::kHeldMax);
   Terms& terms = terms_[node];
@@ -204,8 +204,8 @@ void BoundsCheck::judge_storage(NodeId node, const NodeOptions& options, const n
   judge(node, "reads of the log wait", gauges.log_reads, leaders * terms.nodes + starts_ - terms.calm_starts);
 }
 
-void BoundsCheck::judge_machine(NodeId node, const NodeOptions& options, const node::Gauges& gauges) {
-  const CoreOptions& core = options.core;
+void BoundsCheck::judge_machine(NodeId node, const base::NodeSettings& options, const node::Gauges& gauges) {
+  const base::CoreSettings core{options.core, options};
   judge(node, "entries are at the state machine", gauges.apply.count, core.apply_entries_max);
   if (gauges.apply.count > 1) {
     judge(node, "bytes are at the state machine", gauges.apply.bytes, core.apply_bytes_max);
@@ -217,10 +217,10 @@ void BoundsCheck::judge_machine(NodeId node, const NodeOptions& options, const n
   judge(node, "queries are at the state machine", gauges.queries, 2 * options.inbox_messages_max);
 }
 
-void BoundsCheck::judge_snapshots(NodeId node, const NodeOptions& options, const node::Gauges& gauges) {
+void BoundsCheck::judge_snapshots(NodeId node, const base::NodeSettings& options, const node::Gauges& gauges) {
   std::size_t bytes_max = 0;
   for (const auto& [id, core] : options_) bytes_max = std::max(bytes_max, core.snapshot_chunk_bytes);
-  const CoreOptions& own = options.core;
+  const base::CoreSettings own{options.core, options};
   const std::size_t chunks_max = std::min(own.snapshot_chunks_in_flight_max,
                                           std::max<std::size_t>(4, own.in_flight_bytes_max / own.snapshot_chunk_bytes));
   judge(node, "chunks wait to be stored", gauges.chunks_to_store.count, chunks_max);
@@ -290,7 +290,7 @@ void BoundsCheck::on_sent(const Message& message) {
   const NodeId from = message.route.from;
   const auto found = options_.find(from);
   if (found == options_.end()) return;
-  const CoreOptions& options = found->second;
+  const base::CoreSettings& options = found->second;
   const auto* asked = std::get_if<PreVote>(&message.body);
   // A PreVote of term zero asks for no vote, only whether a cluster exists.
   if (asked != nullptr && asked->term != Term{}) judge_pre_vote(from, asked->term, options);

@@ -31,7 +31,7 @@ class BoundsCheck final : public Watcher {
   void on_started(NodeId node, std::uint64_t life) override;
   void on_core_ended(NodeId node) override;
   void on_stepped(NodeId node, const Core& core) override;
-  void on_gauges(NodeId node, const NodeOptions& options, const node::Gauges& gauges) override;
+  void on_gauges(NodeId node, const base::NodeSettings& options, const node::Gauges& gauges) override;
   void on_published(NodeId node, const SnapshotMeta& meta, const WriteBatch& batch, std::error_code error) override;
   void on_sent(const Message& message) override;
 
@@ -46,10 +46,10 @@ class BoundsCheck final : public Watcher {
   void judge_apply(NodeId node, const core::State& state);
   void note_options(NodeId node, const core::State& state);
   void note_transfers(NodeId node, const core::State& state);
-  void judge_requests(NodeId node, const NodeOptions& options, const node::Gauges& gauges);
-  void judge_storage(NodeId node, const NodeOptions& options, const node::Gauges& gauges);
-  void judge_machine(NodeId node, const NodeOptions& options, const node::Gauges& gauges);
-  void judge_snapshots(NodeId node, const NodeOptions& options, const node::Gauges& gauges);
+  void judge_requests(NodeId node, const base::NodeSettings& options, const node::Gauges& gauges);
+  void judge_storage(NodeId node, const base::NodeSettings& options, const node::Gauges& gauges);
+  void judge_machine(NodeId node, const base::NodeSettings& options, const node::Gauges& gauges);
+  void judge_snapshots(NodeId node, const base::NodeSettings& options, const node::Gauges& gauges);
   [[nodiscard]] std::size_t entry_bytes_max(const CoreOptions& options) const;
   void judge(NodeId node, std::string_view what, std::size_t value, std::size_t max);
   void count();
@@ -69,7 +69,7 @@ class BoundsCheck final : public Watcher {
   std::map<NodeId, TimePoint> stepped_at_;  // on the clock of that node, which may drift
   std::int64_t second_ = 0;
   std::uint64_t events_ = 0;  // in this second
-  std::map<NodeId, CoreOptions> options_;
+  std::map<NodeId, base::CoreSettings> options_;
   std::map<NodeId, LogIndex> held_from_;  // by the reader of the feed
   std::set<NodeId> sending_;              ///< leaders with a follower that receives a snapshot
   /// By leader: the next entry for each follower that was relayed at its last step.

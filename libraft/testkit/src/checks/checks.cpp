@@ -5,6 +5,8 @@
 
 #include <libraft/error.hpp>
 
+#include <utility>
+
 namespace libraft::testkit {
 
 Checks::Checks(const CheckOptions& options)
@@ -32,6 +34,20 @@ void Checks::finish(const std::set<NodeId>& without_superblocks) {
   clients_.finish();
   if (!ledger_.is_committed_durable(without_superblocks)) {
     ledger_.verdicts.report("iD8", {}, "a committed entry is not durable on a quorum");
+  }
+}
+
+void Checks::on_old_log(const Configuration& genesis, std::span<const Entry> log, LogIndex committed) {
+  LogHistory& history = ledger_.history;
+  history.set_genesis(genesis);
+  LogId before;
+  for (const Entry& entry : log) {
+    bool is_new = false;
+    if (!history.add(std::exchange(before, entry.id), entry, is_new)) {
+      return ledger_.verdicts.report("iS3", {}, "the old log has a gap");
+    }
+    if (entry.id.index <= committed) history.commit(*history.find(entry.id), entry.id.term);
+    if (entry.kind == EntryKind::command) clients_.expect_command(entry.data);
   }
 }
 
@@ -140,7 +156,7 @@ void Checks::on_stepped(NodeId node, const Core& core) {
   if (seen.total() != marks.total()) seen = marks;
 }
 
-void Checks::on_gauges(NodeId node, const NodeOptions& options, const node::Gauges& gauges) {
+void Checks::on_gauges(NodeId node, const base::NodeSettings& options, const node::Gauges& gauges) {
   bounds_.on_gauges(node, options, gauges);
   if (!liveness_.has_failed(node)) sleep_.on_gauges(node, options, gauges);
   node_marks_[node] = gauges.marks;
@@ -191,7 +207,6 @@ void Checks::on_disk_lost(NodeId node) {
   disks_.on_disk_lost(node);
   safety_.on_disk_lost(node);
   promises_.on_disk_lost(node);
-  versions_.on_disk_lost(node);
 }
 
 void Checks::on_disk_swapped(NodeId node) {
@@ -207,7 +222,6 @@ void Checks::on_disk_restored(NodeId node) {
 
 void Checks::on_salvaged(NodeId node, const Damage& damage) {
   repairs_.on_salvaged(node, damage);
-  versions_.on_salvaged(node, damage.state);
 }
 
 void Checks::on_rebuilt(NodeId node, const Rebuilt& contents, std::error_code error) {

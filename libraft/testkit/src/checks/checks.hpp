@@ -29,6 +29,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <span>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -75,6 +76,9 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   /// Returns all marks of cores, nodes and checks in a fixed order, including those that were never hit.
   [[nodiscard]] std::vector<MarkCount> marks() const;
 
+  /// The run begins with this log, of which each node has a part. Call it first, and then on_recovered() for each node.
+  void on_old_log(const Configuration& genesis, std::span<const Entry> log, LogIndex committed);
+
   // For a group that has several histories, each with its own checks.
 
   /// See LogHistory::inherit().
@@ -97,7 +101,7 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   void on_core_ended(NodeId node) override;
   void on_core_step(NodeId node, const node::CoreStep& step) override;
   void on_stepped(NodeId node, const Core& core) override;
-  void on_gauges(NodeId node, const NodeOptions& options, const node::Gauges& gauges) override;
+  void on_gauges(NodeId node, const base::NodeSettings& options, const node::Gauges& gauges) override;
   void on_settled_leadership(NodeId node, Term term) override { leaderships_.on_settled_leadership(node, term); }
   void on_failed(NodeId node, const Failure& failure) override;
   void on_stopped(NodeId node) override;
@@ -129,7 +133,6 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   void on_capture(NodeId node) override { states_.on_capture(node); }
   void on_restored(NodeId node, const SnapshotMeta& meta) override;
   void on_sent(const Message& message) override;
-  void on_delivered(const Message& message) override { versions_.on_delivered(message); }
   void on_invoked(const Operation& operation) override;
   void on_ended(const Operation& operation, const Outcome& outcome) override;
 
@@ -137,7 +140,7 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   struct MarkCounter final : Watcher {
     explicit MarkCounter(Checks& owner) : checks(owner) {}
     void on_started(NodeId node, std::uint64_t) override { checks.keep_marks(node); }
-    void on_gauges(NodeId node, const NodeOptions&, const node::Gauges& gauges) override {
+    void on_gauges(NodeId node, const base::NodeSettings&, const node::Gauges& gauges) override {
       checks.node_marks_[node] = gauges.marks;
     }
     Checks& checks;

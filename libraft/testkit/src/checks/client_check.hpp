@@ -35,6 +35,8 @@ class ClientCheck final : public Watcher {
   void on_invoked(const Operation& operation) override;
   void on_ended(const Operation& operation, const Outcome& outcome) override;
 
+  /// The command was sent before the run, and may be committed.
+  void expect_command(const Bytes& command) { ++uses_[content_hash(command.view())].possible; }
   /// Call this at the end of a run. Checks the remaining reads.
   void finish();
 

@@ -49,7 +49,7 @@ void FeaturePairs::on_stepped(NodeId node, const Core& core) {
   active[kRelay] = leader != nullptr && std::any_of(state.detours.begin(), state.detours.end(), is_in_use);
   active[kPriorities] = std::any_of(members.attributes.begin(), members.attributes.end(), has_priority);
   active[kMembers] = leader != nullptr && (members.goal || !members.outgoing_voters.empty());
-  active[kLiveOptions] = state.options != nodes_[node].first_options;
+  active[kLiveOptions] = nodes_[node].first_options != static_cast<const CoreOptions&>(state.options);
   active[kQuiescence] = state.quiescence.is_quiescent();
   active[kTransfer] = leader != nullptr && leader->transfer;
   active[kReplay] = state.applying.applied < state.applying.commit && state.applying.is_behind(state.timers.now);

@@ -168,6 +168,16 @@ bool LivenessCheck::judge_change(bool is_done, Duration allowance) {
   return false;
 }
 
+bool LivenessCheck::judge_floor(Duration allowance) {
+  const std::uint32_t version = ledger_.history.committed_configuration().value.versions.cluster;
+  if (version >= kOldestClusterVersion) return true;
+  if (is_late(kMembersTimeouts, allowance)) {
+    ledger_.verdicts.report("iL19", {},
+                            fmt::format("a quorum is healed, and the cluster stays at version {}", version));
+  }
+  return false;
+}
+
 bool LivenessCheck::judge_versions(const Versions& newest, Duration allowance) {
   if (ledger_.history.committed_configuration().value.versions == newest) return true;
   if (is_late(kMembersTimeouts, allowance)) {

@@ -8,6 +8,7 @@
 //   iL4  a change of members completes, and lost disks are replaced, within 30 timeouts and the same time
 //   iL6  there are at most 5 elections, plus one for each crash of a healed node, and at most 4 times as many attempts
 //   iL9  removed nodes stop campaigning within 10 timeouts, if they know a member that can tell them of their removal
+//   iL19 old data reach kOldestClusterVersion within 30 timeouts, plus the time to send snapshots
 //
 // The test that runs the simulation calls the judge_* functions.
 #pragma once
@@ -58,6 +59,8 @@ class LivenessCheck final : public Watcher {
   bool judge_members(Duration allowance);
   /// The same, and the cluster must have the members of `goal`.
   bool judge_members(const Membership& goal, Duration allowance);
+  /// Returns whether the cluster has committed kOldestClusterVersion. No broken member and no hold may prevent that.
+  bool judge_floor(Duration allowance);
   /// Returns whether the cluster has committed these versions.
   bool judge_versions(const Versions& newest, Duration allowance);
   /// Returns true if no removed node has campaigned for 3 timeouts.

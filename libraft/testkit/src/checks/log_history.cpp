@@ -71,8 +71,7 @@ bool LogHistory::add(LogId before, const Entry& entry, bool& is_new) {
     if (other != others_.end()) return other->second.chain == made.chain;
   }
   is_new = true;
-  const bool may_have_envelope = protocol::allows_envelopes(configurations_[made.configuration].made);
-  if (made.kind == EntryKind::command && may_have_envelope && protocol::has_envelope(entry.data.view())) {
+  if (made.kind == EntryKind::command && protocol::has_envelope(entry.data.view())) {
     if (const auto envelope = protocol::open_envelope(entry.data)) {
       made.command = content_hash(envelope->command.view());
       if (!envelope->session.empty()) made.request = request_hash(envelope->session, envelope->stamp.sequence);

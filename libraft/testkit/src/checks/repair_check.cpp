@@ -138,7 +138,7 @@ void RepairCheck::on_sent(const Message& message) {
     if (vote->granted) judge_vote(route.from, route.to, vote->term);
   } else if (const auto* chunk = std::get_if<InstallSnapshot>(&message.body)) {
     judge_chunk(route, *chunk);
-  } else if (std::holds_alternative<AppendEntries>(message.body) && ledger_.disks[route.from].is_old_copy) {
+  } else if (is_append_of_leader(message.body) && ledger_.disks[route.from].is_old_copy) {
     report("iS15", route.from, "a node with a rolled-back disk leads");
   } else if (const auto* reply = std::get_if<AppendEntriesReply>(&message.body); reply != nullptr && reply->accepted) {
     if (ledger_.disks[route.from].is_old_copy && knows_handshakes_[route.from] && ledger_.is_member(route.to)) {

@@ -218,7 +218,7 @@ void SafetyCheck::claim_term(NodeId node, Term term) {
 }
 
 void SafetyCheck::on_sent(const Message& message) {
-  const bool is_from_leader = std::holds_alternative<AppendEntries>(message.body) ||
+  const bool is_from_leader = is_append_of_leader(message.body) ||
                               std::holds_alternative<InstallSnapshot>(message.body) ||
                               std::holds_alternative<TimeoutNow>(message.body);
   if (is_from_leader) claim_term(message.route.from, term_of(message.body));

@@ -8,7 +8,7 @@
 
 namespace libraft::testkit {
 
-void SleepCheck::on_gauges(NodeId node, const NodeOptions&, const node::Gauges& gauges) {
+void SleepCheck::on_gauges(NodeId node, const base::NodeSettings&, const node::Gauges& gauges) {
   if (!gauges.is_asleep) {
     sleepers_.erase(node);
     return;

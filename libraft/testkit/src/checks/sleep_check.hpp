@@ -16,7 +16,7 @@ class SleepCheck final : public Watcher {
  public:
   explicit SleepCheck(Ledger& ledger) : ledger_(ledger) {}
 
-  void on_gauges(NodeId node, const NodeOptions& options, const node::Gauges& gauges) override;
+  void on_gauges(NodeId node, const base::NodeSettings& options, const node::Gauges& gauges) override;
   void on_started(NodeId node, std::uint64_t) override { sleepers_.erase(node); }
 
   /// Call it after the last request. `timeout_max` is the longest election timeout.

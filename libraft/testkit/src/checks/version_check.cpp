@@ -11,11 +11,13 @@
 namespace libraft::testkit {
 namespace {
 
-constexpr std::uint32_t kVersionWithNotes = 4;
-
 /// Returns true if a node of this release agrees to a rise to `versions`.
 bool allows(const MemberVersions& release, const Versions& versions) {
   return release.supports(versions) && release.allowed >= versions.cluster;
+}
+
+bool is_at_least(const Versions& versions, const Versions& least) {
+  return versions.cluster >= least.cluster && versions.state_machine >= least.state_machine;
 }
 
 std::set<NodeId> all_members(const Configuration& configuration) {
@@ -31,22 +33,10 @@ std::set<NodeId> all_members(const Configuration& configuration) {
 void VersionCheck::on_core_started(NodeId node, const CoreStart& start) {
   const auto& configurations = start.recovered.configurations;
   const ConfigurationAt newest = configurations.empty() ? ConfigurationAt{} : configurations.back();
-  nodes_[node] = {start.versions, newest.value, newest.at, {}};
-  founding_version_max_[node] = std::min(start.founding_version_max, start.versions.newest.cluster);
-  presumed_version_[node] = start.presumed_version;
-  take_version(node, newest.value);
-}
-
-void VersionCheck::on_salvaged(NodeId node, const RecoveredState& state) {
-  for (const ConfigurationAt& configuration : state.configurations) take_version(node, configuration.value);
-  // The damage may hide the version. A note of a peer has shown it too.
-  if (std::any_of(noted_.begin(), noted_.end(), [node](const auto& link) { return link.second == node; })) {
-    may_send_notes_.insert(node);
-  }
-}
-
-void VersionCheck::take_version(NodeId node, const Configuration& configuration) {
-  if (configuration.versions.cluster >= kVersionWithNotes) may_send_notes_.insert(node);
+  nodes_[node] = {.release = start.versions,
+                  .floor = {kOldestClusterVersion, start.state_machine_floor},
+                  .known = {start.known_cluster_version, start.state_machine_floor}};
+  nodes_[node].take(newest);
 }
 
 void VersionCheck::on_core_step(NodeId node, const node::CoreStep& step) {
@@ -61,38 +51,44 @@ void VersionCheck::on_core_step(NodeId node, const node::CoreStep& step) {
       heard_.emplace(reply->term, message.route.from);
     }
   }
-  if (step.effects.persist) {
-    if (const auto& snapshot = step.effects.persist->publish) take_version(node, snapshot->configuration.value);
-    for (const Entry& entry : step.effects.persist->entries) {
-      if (entry.kind != EntryKind::configuration) continue;
-      const auto after = decode_configuration(entry.data);
-      if (!after) continue;  // iS11 reports it
-      take_version(node, *after);
-      if (step.after.role != Role::leader) continue;
-      if (entry.id.index == LogIndex{1} && founding_version_max_[node] > kBaseClusterVersion) {
-        judge_founding(node, step.after.term, *after);
-      } else {
-        judge_rise(node, step.after.term, view.configuration, *after);
-      }
-      view = {view.release, *after, entry.id, {}};
-    }
+  if (step.effects.persist && step.after.role == Role::leader) {
+    for (const Entry& entry : step.effects.persist->entries) judge_appended(node, entry);
   }
   judge_receivers(node, step);
+}
+
+void VersionCheck::judge_appended(NodeId leader, const Entry& entry) {
+  if (entry.kind == EntryKind::noop) return;
+  NodeView& view = nodes_[leader];
+  if (entry.kind == EntryKind::configuration) {
+    const auto after = decode_configuration(entry.data);
+    if (!after) return;  // iS11 reports it
+    if (entry.id.index == LogIndex{1}) {
+      judge_founding(leader, entry.id.term, *after);
+    } else {
+      judge_rise(leader, entry.id.term, view.members.value, *after);
+    }
+    view.take({entry.id, *after});
+  }
+  const Versions& now = view.members.value.versions;
+  if (is_at_least(now, view.floor)) return;
+  ledger_.verdicts.report("iV6", leader,
+                          fmt::format("{} is appended as entry {} with the versions {} and {}, below the floor",
+                                      entry.kind == EntryKind::command ? "a command" : "a configuration",
+                                      text(entry.id), now.cluster, now.state_machine));
 }
 
 void VersionCheck::judge_rise(NodeId leader, Term term, const Configuration& before, const Configuration& after) {
   const Versions& old = before.versions;
   const Versions& now = after.versions;
-  if (now == old) return;
-  if (now.cluster < old.cluster || now.state_machine < old.state_machine) {
-    return ledger_.verdicts.report("iV1", leader, "a version of the cluster falls");
-  }
+  if (!is_at_least(now, old)) return ledger_.verdicts.report("iV1", leader, "a version of the cluster falls");
+  // The rise to the floor needs nobody's consent.
+  const Versions& floor = nodes_[leader].floor;
+  if (is_at_least({std::max(old.cluster, floor.cluster), std::max(old.state_machine, floor.state_machine)}, now))
+    return;
+  const auto agrees = [&now](const MemberVersions& release) { return allows(release, now); };
   for (const NodeId member : all_members(after)) {
-    const std::vector<MemberVersions>& releases = answered_as_[{term, member}];
-    const bool agrees = member == leader ? allows(nodes_[leader].release, now)
-                                         : std::any_of(releases.begin(), releases.end(),
-                                                       [&](const auto& release) { return allows(release, now); });
-    if (agrees) continue;
+    if (std::ranges::any_of(releases_of(member, leader, term), agrees)) continue;
     return ledger_.verdicts.report(
         "iV1", leader,
         fmt::format("the versions rise to {} and {}, and node {} has not answered with a release that allows them",
@@ -101,39 +97,28 @@ void VersionCheck::judge_rise(NodeId leader, Term term, const Configuration& bef
   allowed_ = std::max(allowed_, now.cluster);
 }
 
-/// The rules are those of docs/reference/old_releases.md, "A new cluster or group".
+/// A silent member may run the previous release, and one with a hold may return to it.
 void VersionCheck::judge_founding(NodeId leader, Term term, const Configuration& first) {
   const Versions& now = first.versions;
-  std::map<NodeId, std::vector<MemberVersions>> founders;
-  bool has_earlier_release = false;
-  bool all_have_sessions = founding_version_max_[leader] >= kSessionsClusterVersion;
-  for (const NodeId member : all_members(first)) {
-    founders[member] = member == leader ? std::vector{nodes_[leader].release} : answered_as_[{term, member}];
-    for (const MemberVersions& release : founders[member]) {
-      const bool holds = release.allowed == kBaseClusterVersion;
-      has_earlier_release |= !holds && release.newest.cluster < kAlignedWritesClusterVersion;
-      all_have_sessions &= (holds ? release.newest.cluster : release.allowed) >= kSessionsClusterVersion;
-    }
-  }
-  const bool suits_unknown_release =
-      now.cluster <= presumed_version_[leader] && (now.state_machine == 0 || has_earlier_release);
-  const auto agrees = [&](const MemberVersions& release) {
-    if (release.allowed != kBaseClusterVersion || now == Versions{}) return allows(release, now);
-    const bool can_go_back = now.state_machine < release.newest.state_machine;
-    return release.supports(now) && now.cluster <= kComparisonsClusterVersion && (suits_unknown_release || can_go_back);
-  };
-  for (const auto& [member, releases] : founders) {
-    const bool is_silent = member != leader && !heard_.contains({term, member});
-    if ((is_silent && suits_unknown_release) || std::any_of(releases.begin(), releases.end(), agrees)) continue;
-    return ledger_.verdicts.report("iV5", leader,
-                                   fmt::format("the cluster begins with versions {} and {}, which may not suit node {}",
-                                               now.cluster, now.state_machine, member.value));
-  }
-  if (all_have_sessions && now.cluster < kSessionsClusterVersion) {
-    return ledger_.verdicts.report("iV5", leader,
-                                   "the cluster begins without sessions, which all first members support");
-  }
+  const NodeView& view = nodes_[leader];
+  const std::string begins = fmt::format("the cluster begins with versions {} and {}", now.cluster, now.state_machine);
+  if (!is_at_least(now, view.floor)) return ledger_.verdicts.report("iV5", leader, begins + ", below the floor");
   allowed_ = std::max(allowed_, now.cluster);
+  if (is_at_least(view.known, now)) return;
+  const auto agrees = [&](const MemberVersions& release) {
+    if (!release.holds()) return allows(release, now);
+    // The state machine of an older founder shows to which version the hold leads back.
+    return now.cluster <= view.known.cluster && now.state_machine < release.newest.state_machine;
+  };
+  for (const NodeId member : all_members(first)) {
+    const bool is_silent = member != leader && !heard_.contains({term, member});
+    if (!is_silent && std::ranges::any_of(releases_of(member, leader, term), agrees)) continue;
+    return ledger_.verdicts.report("iV5", leader, fmt::format("{}, which may not suit node {}", begins, member.value));
+  }
+}
+
+std::vector<MemberVersions> VersionCheck::releases_of(NodeId member, NodeId leader, Term term) {
+  return member == leader ? std::vector{nodes_[leader].release} : answered_as_[{term, member}];
 }
 
 void VersionCheck::judge_receivers(NodeId leader, const node::CoreStep& step) {
@@ -153,10 +138,7 @@ void VersionCheck::judge_receivers(NodeId leader, const node::CoreStep& step) {
 void VersionCheck::on_stepped(NodeId node, const Core& core) {
   NodeView& view = nodes_[node];
   const ConfigurationAt& newest = core.configuration();
-  if (view.configuration_at != newest.at) {
-    view = {view.release, newest.value, newest.at, {}};
-    take_version(node, newest.value);
-  }
+  if (view.members.at != newest.at) view.take(newest);
   view.too_old.clear();
   const auto* leader = std::get_if<core::Leader>(&core::state_of(core).role);
   if (leader == nullptr) return;
@@ -172,9 +154,7 @@ void VersionCheck::on_sent(const Message& message) {
     std::vector<MemberVersions>& releases = answered_as_[{reply->term, from}];
     if (releases.empty() || releases.back() != nodes_[from].release) releases.push_back(nodes_[from].release);
   }
-  if (ledger_.may_meet_strangers) return;
-  if (!message.note.empty()) judge_note(message);
-  if (allowed_ == kNewestClusterVersion) return;
+  if (ledger_.may_meet_strangers || allowed_ == kNewestClusterVersion) return;
   std::string encoding;
   encode(message, encoding);
   judge_bytes(from, encoding, "a message is sent");
@@ -185,20 +165,6 @@ void VersionCheck::on_sent(const Message& message) {
   }
 }
 
-void VersionCheck::judge_note(const Message& message) {
-  const Routing& route = message.route;
-  const auto view = nodes_.find(route.from);
-  if (may_send_notes_.contains(route.from) || noted_.contains({route.to, route.from})) return;
-  ledger_.verdicts.report(
-      "iV4", route.from,
-      fmt::format("node {} gets an auxiliary RPC unasked, and the log of the sender has version {}", route.to.value,
-                  view == nodes_.end() ? 0 : view->second.configuration.versions.cluster));
-}
-
-void VersionCheck::on_delivered(const Message& message) {
-  if (!message.note.empty()) noted_.emplace(message.route.from, message.route.to);
-}
-
 void VersionCheck::on_written(NodeId node, const WriteBatch& batch) {
   for (const Entry& entry : batch.entries) {
     if (entry.kind == EntryKind::configuration) judge_bytes(node, entry.data.view(), "an entry is stored");
@@ -206,7 +172,6 @@ void VersionCheck::on_written(NodeId node, const WriteBatch& batch) {
 }
 
 void VersionCheck::on_published(NodeId node, const SnapshotMeta& meta) {
-  take_version(node, meta.configuration.value);
   std::string encoding;
   encode(meta, encoding);
   judge_bytes(node, encoding, "a snapshot is stored");

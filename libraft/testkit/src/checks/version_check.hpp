@@ -1,4 +1,4 @@
-// VersionCheck: nodes of different releases in one cluster (iV1 to iV5).
+// VersionCheck: nodes of different releases in one cluster (iV1 to iV3, iV5 and iV6).
 #pragma once
 
 #include "checks/ledger.hpp"
@@ -28,37 +28,36 @@ class VersionCheck {
   void on_core_step(NodeId node, const node::CoreStep& step);
   void on_stepped(NodeId node, const Core& core);
   void on_sent(const Message& message);
-  void on_delivered(const Message& message);
-  void on_disk_lost(NodeId node) { may_send_notes_.erase(node); }
   void on_written(NodeId node, const WriteBatch& batch);
-  void on_salvaged(NodeId node, const RecoveredState& state);
   void on_published(NodeId node, const SnapshotMeta& meta);
   void on_batch(NodeId node, const ApplyBatch& batch);
 
  private:
   struct NodeView {
     MemberVersions release;
-    Configuration configuration;  ///< the newest one in its log
-    LogId configuration_at;
-    std::set<NodeId> too_old;  ///< the followers that cannot read the log, as far as this leader knows
+    Versions floor;                 ///< a leader rises to it without asking
+    Versions known;                 ///< a new cluster may begin with them without asking
+    ConfigurationAt members = {};   ///< the newest ones in its log
+    std::set<NodeId> too_old = {};  ///< the followers that cannot read the log, as far as this leader knows
+
+    void take(const ConfigurationAt& newest) {
+      members = newest;
+      too_old.clear();
+    }
   };
 
+  void judge_appended(NodeId leader, const Entry& entry);
   void judge_rise(NodeId leader, Term term, const Configuration& before, const Configuration& after);
   void judge_founding(NodeId leader, Term term, const Configuration& first);
+  [[nodiscard]] std::vector<MemberVersions> releases_of(NodeId member, NodeId leader, Term term);
   void judge_receivers(NodeId leader, const node::CoreStep& step);
-  void take_version(NodeId node, const Configuration& configuration);
-  void judge_note(const Message& message);
   void judge_bytes(NodeId node, std::string_view encoding, std::string_view what);
 
   Ledger& ledger_;
   std::map<NodeId, NodeView> nodes_;
   std::map<std::pair<Term, NodeId>, std::vector<MemberVersions>> answered_as_;  // the releases that answered in a term
-  std::map<NodeId, std::uint32_t> founding_version_max_;
-  std::map<NodeId, std::uint32_t> presumed_version_;
-  std::set<std::pair<Term, NodeId>> heard_;      // a leader with an empty log has received an answer of the member
-  std::set<NodeId> may_send_notes_;              // their logs have had a configuration that allows it
-  std::set<std::pair<NodeId, NodeId>> noted_;    // the second node has received a note of the first one
-  std::uint32_t allowed_ = kBaseClusterVersion;  // the highest cluster version to which a leader has rightly risen
+  std::set<std::pair<Term, NodeId>> heard_;        // a leader with an empty log has received an answer of the member
+  std::uint32_t allowed_ = kOldestClusterVersion;  // the highest cluster version to which a leader has rightly risen
 };
 
 }  // namespace libraft::testkit

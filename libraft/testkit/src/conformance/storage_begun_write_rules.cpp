@@ -3,7 +3,6 @@
 
 #include <array>
 #include <chrono>
-#include <condition_variable>
 #include <deque>
 #include <mutex>
 #include <optional>
@@ -11,6 +10,7 @@
 #include <utility>
 
 #include "conformance/storage_trial.hpp"
+#include "platform/condition.hpp"
 
 namespace libraft::testkit {
 namespace {
@@ -34,7 +34,7 @@ class BegunWrites {
     std::unique_lock lock(mutex_);
     call.expected = is_begun ? 1 : 0;
     if (!is_begun) return std::nullopt;
-    require(answered_.wait_for(lock, kPatience, [&call] { return call.answers > 0; }),
+    require(answered_.timed_wait(lock, kPatience, [&call] { return call.answers > 0; }),
             "The listener of a begun write was not called.");
     require(!call.was_reentered, "The listener was called inside the call that began the write.");
     return call.result;
@@ -84,7 +84,7 @@ class BegunWrites {
 
   StorageTrial& trial_;
   std::mutex mutex_;  // guards the members of the calls
-  std::condition_variable answered_;
+  platform::Condition answered_;
   std::deque<Call> calls_;
 };
 

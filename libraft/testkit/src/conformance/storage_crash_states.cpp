@@ -3,7 +3,6 @@
 // Each program tests its last step. The earlier steps were the last steps of shorter programs. After each file call of
 // the last step, the test takes a copy of the disk and tries every subset of the pending changes.
 #include <libraft/error.hpp>
-#include <libraft/versions.hpp>
 
 #include <algorithm>
 #include <array>
@@ -98,9 +97,7 @@ class Moments {
 
 class CrashStates {
  public:
-  CrashStates(const FileStorageFactory& make, const CrashStateBounds& bounds) : make_(make), bounds_(bounds) {
-    if (bounds.garbled_sector_bytes != 0) genesis_.versions.cluster = kNewestClusterVersion;
-  }
+  CrashStates(const FileStorageFactory& make, const CrashStateBounds& bounds) : make_(make), bounds_(bounds) {}
 
   void run() {
     if (bounds_.garbled_sector_bytes % kSectorBytesMin != 0) {

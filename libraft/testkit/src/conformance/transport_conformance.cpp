@@ -422,7 +422,7 @@ bool run_transport_conformance(const TransportConformanceSetup& setup, const Con
     }
   };
   run_all(kChecks);
-  if (bench.cluster_version() >= kNotesClusterVersion) run_all(transport_note_rules());
+  run_all(transport_note_rules());
   return all_passed;
 }
 

@@ -12,7 +12,7 @@ void Bell::ring() {
 
 void Bell::wait() {
   std::unique_lock lock(mutex_);
-  rung_.wait_for(lock, std::chrono::milliseconds(20), [this] { return is_rung_; });
+  rung_.timed_wait(lock, std::chrono::milliseconds(20), [this] { return is_rung_; });
   is_rung_ = false;
 }
 
@@ -87,7 +87,8 @@ Life& Bench::start(int number, ClusterId cluster) {
   const Identity self{cluster, {}, id, {next_incarnation_++}};
   auto& life = lives_.at(index_of(number));
   life = std::make_unique<Life>(self, setup_.endpoint(id, setup_.members), bell_);
-  cluster_version_ = life->transport->newest_cluster_version();
+  expect(life->transport->newest_cluster_version() >= kOldestClusterVersion,
+         "newest_cluster_version() is below kOldestClusterVersion, so no node starts with this transport");
   const std::error_code error = life->transport->start(self, life->sink);
   life->is_running = expect(!error, "start failed: " + error.message());
   if (life->is_running) life->transport->set_peers(peers_of(number));

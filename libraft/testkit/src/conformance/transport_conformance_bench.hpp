@@ -4,10 +4,10 @@
 #include <libraft/testkit/transport_conformance.hpp>
 
 #include "conformance/transport_conformance_messages.hpp"
+#include "platform/condition.hpp"
 
 #include <array>
 #include <chrono>
-#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -30,7 +30,7 @@ class Bell {
 
  private:
   std::mutex mutex_;
-  std::condition_variable rung_;
+  platform::Condition rung_;
   bool is_rung_ = false;
 };
 
@@ -91,8 +91,6 @@ class Bench {
   [[nodiscard]] NodeId id_of(int number) const { return setup_.members.at(index_of(number)).id; }
   [[nodiscard]] std::vector<Peer> peers_of(int number) const;
   [[nodiscard]] const TransportConformanceSetup& setup() const { return setup_; }
-  /// The version that the transport declared when a node last started.
-  [[nodiscard]] std::uint32_t cluster_version() const { return cluster_version_; }
 
   /// Returns an unused number for a request.
   [[nodiscard]] std::uint64_t next_number() { return next_number_++; }
@@ -135,7 +133,6 @@ class Bench {
   std::set<std::uint64_t> forbidden_;
   std::uint64_t next_number_ = kFirstNumber;
   std::uint64_t next_incarnation_ = 0xf000'0000'0000'0001;
-  std::uint32_t cluster_version_ = kBaseClusterVersion;
   std::string complaint_;
 };
 
@@ -145,7 +142,6 @@ struct TransportRule {
   void (*run)(Bench&);
 };
 
-/// For transports that declare kNotesClusterVersion or a newer one.
 [[nodiscard]] std::span<const TransportRule> transport_note_rules();
 
 }  // namespace libraft::testkit

@@ -26,8 +26,8 @@ inline constexpr RequestKind kAllRequestKinds[] = {RequestKind::pre_vote,       
 [[nodiscard]] MessageBody make_chunk(std::uint64_t number, Bytes data);
 /// Returns the number of a request, or of the request that a reply answers.
 [[nodiscard]] std::uint64_t number_of(const MessageBody& body);
-/// Makes the reply to a request. The number of the request determines its fields. If the request needs cluster version
-/// 4, the reply has its note and its founder.
+/// Makes the reply to a request. The number of the request determines its fields. If the request has a note or
+/// term zero, the reply has its note and its founder.
 [[nodiscard]] Message make_reply(const Message& request);
 
 /// Returns all 256 values of a byte.

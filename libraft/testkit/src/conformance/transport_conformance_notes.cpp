@@ -1,4 +1,4 @@
-// The rules that cluster version 4 adds for transports: notes, requests of term zero, and changing incarnations.
+// The rules of transports for notes, requests of term zero, and changing incarnations.
 #include "conformance/transport_conformance_bench.hpp"
 #include "conformance/transport_conformance_messages.hpp"
 

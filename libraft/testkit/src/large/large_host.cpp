@@ -83,13 +83,14 @@ class LargeHost::Process final : public hosting::Process, private Job {
   void call_log(std::function<void()> call) override { call(); }
   void watch(std::shared_ptr<hosting::GroupTable> /*table*/,
              std::shared_ptr<const hosting::LogFolders> /*logs*/) override {}
-  [[nodiscard]] hosting::Outcome listen() override { return {}; }
+  [[nodiscard]] Expected<> listen() override { return {}; }
   [[nodiscard]] std::unique_ptr<Transport> transport() override {
     return transport_of(routing::kPlacementGroup, host_.sent.of_placement);
   }
-  void probe(const Peer& /*host*/, std::function<void(hosting::Outcome)> done) override { done({}); }
-  [[nodiscard]] Result<hosting::Replica> make_node(Parts parts, std::string& reason) override {
-    if (reason = validate(parts.options); !reason.empty()) return errc::invalid_options;
+  void probe(const Peer& /*host*/, std::function<void(Expected<>)> done) override { done({}); }
+  [[nodiscard]] Expected<hosting::Replica> make_node(Parts parts) override {
+    if (std::string reason = validate(parts.options); !reason.empty())
+      return failed(errc::invalid_options, std::move(reason));
     const GroupId group = parts.options.group;
     if (!parts.components.transport) parts.components.transport = transport_of(group, host_.sent.of_groups);
     const auto owned = std::make_shared<OwnedNode>(host_, std::move(parts));
@@ -142,12 +143,12 @@ void LargeHost::start(SimulatedEndpoints& endpoints) {
   if (life_) return;
   life_ = std::make_unique<Life>(*this, endpoints);
   life_->runner->spawn(
-      life_->cluster->start(), [this](const hosting::Outcome& failure) { life_->is_serving = !failure; }, [] {});
+      life_->cluster->start(), [this](const Expected<>& started) { life_->is_serving = started.has_value(); }, [] {});
 }
 
-void LargeHost::spawn(task::Task<hosting::Outcome> task) {
+void LargeHost::spawn(task::Task<Expected<>> task) {
   life_->runner->spawn(
-      std::move(task), [](const hosting::Outcome&) {}, [] {});
+      std::move(task), [](const Expected<>&) {}, [] {});
 }
 
 void LargeHost::kill() {

@@ -23,7 +23,7 @@ class LargeHost final : private SimulatedRuntime::Host {
   void start(SimulatedEndpoints& endpoints);
   void kill();
   /// Only while it runs. It ignores the outcome.
-  void spawn(task::Task<hosting::Outcome> task);
+  void spawn(task::Task<Expected<>> task);
   [[nodiscard]] hosting::HostCluster* cluster() const;
 
   SimulatedRuntime machine;  ///< has the clock, and no jobs

@@ -144,8 +144,8 @@ void Ending::unite_placements() {
     if (leads && is_alone && round > 0 && !has_stopped_host()) return;
     if (chosen == Incarnation{} && !recoveries_.have_begun()) return;
     if (!leads && (needs_.recovery || recoveries_.have_begun())) {
-      const hosting::Outcome failure = recover_on(*best).failure;
-      if (failure && failure->error == errc::no_majority) refusals.insert(best->id());
+      const Expected<RecoveryPlan> done = recover_on(*best);
+      if (!done && done.error().error == errc::no_majority) refusals.insert(best->id());
     }
     for (const NodeId id : fleet_.started) {
       if (leads && !calls_.removed.contains(id)) calls_.ask(*best, calls_.addition_of(id));
@@ -189,14 +189,14 @@ bool Ending::is_bootstrap_blocked(const std::vector<GroupId>& groups) {
   return true;
 }
 
-hosting::Planned Ending::recover_on(SimulatedHost& host) {
-  const auto result = std::make_shared<std::optional<hosting::Planned>>();
+Expected<RecoveryPlan> Ending::recover_on(SimulatedHost& host) {
+  const auto result = std::make_shared<std::optional<Expected<RecoveryPlan>>>();
   Recoveries::Call call;
   call.options.timeout = 5s;
-  call.done = [result](const hosting::Planned& end) { *result = end; };
+  call.done = [result](const Expected<RecoveryPlan>& end) { *result = end; };
   recoveries_.begin(host, std::move(call));
   fleet_.run_until([&] { return result->has_value(); }, kPatience);
-  return result->value_or(hosting::Planned{Failure{errc::timeout, "it does not return"}});
+  return result->value_or(failed(errc::timeout, "it does not return"));
 }
 
 void Ending::recover_groups() {
@@ -205,11 +205,11 @@ void Ending::recover_groups() {
     clear_states();
     if (!fleet_.run_until([this] { return placement_leader() != nullptr; }, 5s)) continue;
     SimulatedHost& host = *placement_leader();
-    const hosting::Planned done = recover_on(host);
-    if (!done.failure && done.plan.groups.empty()) return;
-    open = done.failure ? done.failure->reason : done.plan.groups.front().reason;
-    for (const GroupRecovery& each : done.plan.groups) {
-      if (!done.failure && each.survivor == NodeId{} && round > 0) replace_lost_group(host, each.group);
+    const Expected<RecoveryPlan> done = recover_on(host);
+    if (done && done->groups.empty()) return;
+    open = done ? done->groups.front().reason : done.error().reason;
+    for (const GroupRecovery& each : done ? done->groups : std::vector<GroupRecovery>()) {
+      if (each.survivor == NodeId{} && round > 0) replace_lost_group(host, each.group);
     }
     fleet_.run_for(1s);
   }
@@ -219,7 +219,7 @@ void Ending::recover_groups() {
 void Ending::replace_lost_group(SimulatedHost& host, GroupId group) {
   if (calls_.backups.contains(group)) {
     const auto has_ended = std::make_shared<bool>();
-    calls_.restore(host, group, [has_ended](const hosting::Outcome& /*failure*/) { *has_ended = true; });
+    calls_.restore(host, group, [has_ended](const Expected<>& /*done*/) { *has_ended = true; });
     fleet_.run_until([&] { return *has_ended; }, kPatience);
     return;
   }

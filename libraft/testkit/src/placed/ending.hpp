@@ -43,7 +43,7 @@ class LIBRAFT_EXPORT Ending {
   /// it up.
   [[nodiscard]] bool is_bootstrap_blocked(const std::vector<GroupId>& groups);
   void recover_groups();
-  [[nodiscard]] hosting::Planned recover_on(SimulatedHost& host);
+  [[nodiscard]] Expected<RecoveryPlan> recover_on(SimulatedHost& host);
   void replace_lost_group(SimulatedHost& host, GroupId group);
   /// Does what the messages about durable states ask for.
   void clear_states();

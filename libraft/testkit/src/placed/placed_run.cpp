@@ -44,8 +44,7 @@ struct Draw {
     follows_recovery = stage.only_faults && stage.allows(kImageOfSurvivor);
     if (follows_recovery) kind = Kind::old_image;
     const Stamps stamps = stage.service.stamps_commands;
-    if (kind == Kind::upgrade && stamps == Stamps::always) kind = Kind::none;  // the old release has no stamps
-    const bool draws_stamps = kind != Kind::upgrade && stage.stream(Draws::order, 1).below(3) == 0;
+    const bool draws_stamps = stage.stream(Draws::order, 1).below(3) == 0;
     stamps_commands = stamps == Stamps::always || (stamps == Stamps::sometimes && draws_stamps);
     founders = 3 + random.below(2);
     has_mistakes = kind == Kind::none ? random.below(8) != 0 : kind != Kind::upgrade && random.below(8) == 0;
@@ -118,13 +117,24 @@ class Run {
     for (NodeId id{1}; id.value <= draw_.founders; ++id.value) is_old ? faults_.start_old(id) : faults_.start(id);
     fleet_.run_for(kTick);
     const std::vector<GroupId> groups{{1}, {2}, {3}};
-    for (const GroupId group : groups) calls_.create(fleet_.host({1}), group);
-    for (SimulatedHost& host : fleet_.hosts) {
-      if (is_old && host.local() != nullptr)
-        host.call(host.local()->create(groups, {}), [](const hosting::Outcome&) {});
+    if (is_old && random_.below(2) == 0) {
+      create_by_hand(groups);
+    } else {
+      for (const GroupId group : groups) calls_.create(fleet_.host({1}), group);
     }
-    if (is_old) fleet_.run_for(2s);
     if (draw_.moves_back) move_away_and_back(actors_, groups.front(), random_);
+  }
+
+  /// The placement adopts these groups later.
+  void create_by_hand(const std::vector<GroupId>& groups) {
+    for (const GroupId group : groups) {
+      calls_.wanted.insert(group);
+      fleet_.site.watch(group).on_creation({});
+    }
+    for (SimulatedHost& host : fleet_.hosts) {
+      if (host.local() != nullptr) host.call(host.local()->create(groups, {}), [](const Expected<>&) {});
+    }
+    fleet_.run_for(2s);
   }
 
   void be_faulty() {

@@ -1,6 +1,7 @@
 // Stage: what all parts of a run with a placement share.
 #pragma once
 
+#include "base/expected.hpp"
 #include "checks/verdicts.hpp"
 #include "run/waivers.hpp"
 #include "simulation/simulated_events.hpp"
@@ -21,6 +22,12 @@
 #include <vector>
 
 namespace libraft::testkit::placed {
+
+/// Returns the reason of the failure, or "done".
+template <class T>
+[[nodiscard]] std::string reason_or_done(const Expected<T>& result) {
+  return result ? "done" : result.error().reason;
+}
 
 inline constexpr std::uint64_t kHosts = 6;
 /// Some runs have the machines of a second cluster too. Their numbers follow those of the hosts, but their ids do not.

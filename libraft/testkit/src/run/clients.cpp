@@ -133,8 +133,7 @@ void Clients::draw_submission(Client& client, Operation& operation) {
   if (!service_.uses_submit || settings_.submit_ppm == 0 || !random.chance(settings_.submit_ppm)) return;
   const NodeId node = anybody(random);
   if (!cluster_.is_up(node)) return;
-  const Status status = cluster_.simulation().status(node);
-  const bool can_succeed = status.leader && status.versions.cluster >= kSessionsClusterVersion;
+  const bool can_succeed = cluster_.simulation().status(node).leader.has_value();
   if (must_progress_ ? !can_succeed || settings_.has_few_sessions : !can_succeed && random.chance(800000)) return;
   operation.at = node;
   operation.is_submitted = true;

@@ -33,6 +33,8 @@ class Clients {
   void stop() { is_stopped_ = true; }
   /// Draws an operation of an ordered client, which needs Service::command. Send it, and call on_answer().
   [[nodiscard]] Operation add_ordered(NodeId at, Random& random);
+  /// Returns a number for Service::command that no operation has.
+  [[nodiscard]] std::uint64_t take_number() { return ++operations_; }
   /// Handles the result of an operation.
   void on_answer(std::uint64_t operation, std::error_code error, Applied applied);
   /// Ends the operations at a crashed node with an unknown outcome.

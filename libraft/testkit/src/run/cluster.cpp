@@ -1,6 +1,7 @@
 #include "run/cluster.hpp"
 
 #include "run/trace.hpp"
+#include "simulation/node_access.hpp"
 #include "simulation/simulated_disk.hpp"
 #include "simulation/simulated_log.hpp"
 #include "simulation/simulated_network.hpp"
@@ -86,10 +87,9 @@ Cluster::Cluster(const Service& service, const Settings& settings, Cluster* firs
     ids_.push_back({id});
     lives_[{id}] = 0;
   }
-  if (first != nullptr) {
-    add_group(first->simulation_, simulation_, group);
-    return;
-  }
+  if (first != nullptr) add_group(first->simulation_, simulation_, group);
+  set_limits(simulation_, settings.limits_of);
+  if (first != nullptr) return;
   if (settings.hosts) make_hosts(simulation_, *settings.hosts);
   simulation_.set_network(settings.links);
   for (const NodeId id : ids_) {

@@ -60,6 +60,14 @@ std::uint32_t strength(const FaultEvent& event, std::uint32_t low, std::uint32_t
 }  // namespace
 
 void Nemesis::begin(const Plan& plan) {
+  // The first leader must choose its versions without the answer of this node.
+  Random random = stream(settings_.seed, Purpose::late_start);
+  const std::vector<NodeId>& ids = cluster_.ids();
+  const bool has_versions = settings_.faults.contains(Fault::upgrade) || settings_.faults.contains(Fault::old_data);
+  if (has_versions && ids.size() >= 3 && random.chance(400000)) {
+    const NodeId late = ids[random.below(ids.size())];
+    crash_for(late, random.between(Duration::zero(), settings_.under_faults / 2));
+  }
   for (const FaultEvent& event : plan) {
     agenda_.at(TimePoint(event.at), [this, event, era = era_] {
       if (era == era_) strike(event);

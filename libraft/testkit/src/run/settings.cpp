@@ -2,7 +2,6 @@
 #include "run/settings.hpp"
 
 #include "placed/placed_run.hpp"
-#include "run/faults/releases.hpp"
 #include "run/hosts/host_settings.hpp"
 
 #include <libraft/error.hpp>
@@ -11,6 +10,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <functional>
 
 namespace libraft::testkit {
 namespace {
@@ -108,6 +108,8 @@ constexpr std::array<KindOfFault, kFaults> kKinds{{
      300000, false},
     {"request.order", "ordered clients have many commands and queries in flight", 200000, false},
     {"clock.wall", "wall clocks are set wrong, a minority by years, while leaders may stamp commands", 200000, false},
+    {"disk.old_data", "the nodes begin with unequal logs from a release below the oldest cluster version", 150000,
+     false},
 }};
 
 constexpr const KindOfFault& kind_of(Fault fault) {
@@ -115,8 +117,8 @@ constexpr const KindOfFault& kind_of(Fault fault) {
 }
 
 /// Draws the options of the core, down to one entry in a message and an empty cache.
-CoreOptions draw_core(Random& random) {
-  CoreOptions core;
+base::CoreSettings draw_core(Random& random) {
+  base::CoreSettings core;
   core.heartbeat_interval = random.log_between(milliseconds(10), milliseconds(200));
   core.election_timeout = core.heartbeat_interval * static_cast<int>(random.between(3, 12));
   core.pre_vote = !random.chance(200000);
@@ -147,7 +149,7 @@ CoreOptions draw_core(Random& random) {
 
 /// Makes the window large enough for the load. With a window of one entry on a slow network, all requests would time
 /// out, and the run would test nothing.
-void open_window(CoreOptions& core, Duration latency, Duration interval) {
+void open_window(base::CoreSettings& core, Duration latency, Duration interval) {
   constexpr std::size_t kEntryBytes = 128;
   const auto trips = static_cast<std::size_t>(latency / interval) + 1;
   const std::size_t entries = 3 * trips;
@@ -237,30 +239,33 @@ void draw_machines(Settings& settings) {
   }
 }
 
-/// Gives a node its own options, where nodes of one cluster may differ.
-void mix_options(std::uint64_t seed, NodeId id, bool is_mixed, Duration work, NodeOptions& options) {
+/// Gives a node its own options, where nodes of one cluster may differ. Returns its own limits.
+base::Limits mix_options(std::uint64_t seed, bool is_mixed, Duration work, base::Limits limits, NodeId id,
+                         NodeOptions& options) {
   Random random = stream(seed, Purpose::core_of_node, id.value);
   if (is_mixed) {
-    CoreOptions own = draw_core(random);
+    base::CoreSettings own = draw_core(random);
     own.heartbeat_interval = options.core.heartbeat_interval;
     own.election_timeout = options.core.election_timeout;
     own.pre_vote = options.core.pre_vote;
     own.check_quorum = options.core.check_quorum;
     own.torn_write_patience = options.core.torn_write_patience;
     own.commit_stall_max = options.core.commit_stall_max;
-    own.in_flight_messages_max = std::max(own.in_flight_messages_max, options.core.in_flight_messages_max);
+    own.in_flight_messages_max = std::max(own.in_flight_messages_max, limits.in_flight_messages_max);
     own.in_flight_bytes_max =
         std::max(own.in_flight_bytes_max, own.append_bytes_max + options.core.in_flight_bytes_max);
     own.append_entries_max = std::max(own.append_entries_max, options.core.append_entries_max);
     options.core = own;
+    limits = own;
   }
-  options.write_bytes_max = random.log_between(1, 4u << 20);
+  limits.write_bytes_max = random.log_between(1, 4u << 20);
   options.inbox_messages_max = random.log_between(32, 65536);
   options.inbox_bytes_max = options.core.command_bytes_max + random.log_between(1u << 14, 64u << 20);
   options.disk_stall_max = 50 * work + random.log_between(milliseconds(50), seconds(10));
-  options.no_space_retry_interval = random.log_between(milliseconds(10), seconds(1));
+  limits.no_space_retry_interval = random.log_between(milliseconds(10), seconds(1));
   options.no_space_max = random.log_between(milliseconds(500), seconds(60));
   options.core.snapshot_bytes_per_trailing_entry = random.chance(500000) ? 0 : random.log_between(64, 64u << 10);
+  return limits;
 }
 
 /// A scrub makes a few passes in a run. Without one, only a read or a start finds damage.
@@ -455,16 +460,15 @@ Settings settings_of(std::uint64_t seed, const SimulateOptions& options) {
     settings.simulation.nodes = kNodes[knobs.below(kNodes.size())];
     settings.under_faults = knobs.between(seconds(40), seconds(90));
     draw_network(knobs, settings);
-    Random core = stream(seed, Purpose::core);
-    settings.simulation.core = draw_core(core);
+    Random of_core = stream(seed, Purpose::core);
+    base::CoreSettings core = draw_core(of_core);
     // Elections need nodes that answer within the timeout.
-    CoreOptions& options_of_core = settings.simulation.core;
-    options_of_core.election_timeout =
-        std::max(options_of_core.election_timeout, 40 * settings.simulation.work_delay_max);
+    core.election_timeout = std::max(core.election_timeout, 40 * settings.simulation.work_delay_max);
     Random clients = stream(seed, Purpose::clients);
     settings.clients = draw_clients(clients, latency_of(settings));
-    open_window(settings.simulation.core, latency_of(settings),
-                settings.clients.interval / static_cast<int>(settings.clients.count));
+    open_window(core, latency_of(settings), settings.clients.interval / static_cast<int>(settings.clients.count));
+    settings.simulation.core = core;
+    settings.limits = core;
   }
   constexpr std::uint32_t kAlonePpm = 30000;
   if (!options.fixed_profile && stream(seed, Purpose::alone).chance(kAlonePpm)) settings.simulation.nodes = 1;
@@ -475,11 +479,16 @@ Settings settings_of(std::uint64_t seed, const SimulateOptions& options) {
   if (!options.fixed_profile) {
     draw_maintenance(settings);
     draw_patience(settings);
-    settings.simulation.adjust = [seed, is_mixed = settings.faults.contains(Fault::mixed_options),
-                                  scrub = settings.scrub_bytes_per_second, pause = settings.scrub_pause,
-                                  work = settings.simulation.work_delay_max, apply_stall_max = settings.apply_stall_max,
+    const auto mix = std::bind_front(mix_options, seed, settings.faults.contains(Fault::mixed_options),
+                                     settings.simulation.work_delay_max, settings.limits);
+    settings.limits_of = [mix](NodeId id) {
+      NodeOptions unused;
+      return mix(id, unused);
+    };
+    settings.simulation.adjust = [mix, scrub = settings.scrub_bytes_per_second, pause = settings.scrub_pause,
+                                  apply_stall_max = settings.apply_stall_max,
                                   waits_for_space = settings.waits_for_space](NodeId id, NodeOptions& node) {
-      mix_options(seed, id, is_mixed, work, node);
+      mix(id, node);
       node.scrub_bytes_per_second = scrub;
       node.scrub_pause = pause;
       node.apply_stall_max = apply_stall_max;
@@ -489,7 +498,6 @@ Settings settings_of(std::uint64_t seed, const SimulateOptions& options) {
   }
   draw_comparisons(settings);
   draw_group_options(settings);
-  draw_founding(settings);
   if (options.seconds) {
     settings.under_faults = std::chrono::duration_cast<Duration>(std::chrono::duration<double>(*options.seconds));
   }
@@ -515,8 +523,8 @@ std::string to_string(const Settings& settings) {
       "in flight {} messages, apply {} entries, cache {} bytes, snapshot after {} entries, trailing {}, chunk {} "
       "bytes\n",
       ms(core.heartbeat_interval), ms(core.election_timeout), core.pre_vote, core.check_quorum, core.append_entries_max,
-      core.append_bytes_max, core.in_flight_messages_max, core.apply_entries_max, core.entry_cache_bytes,
-      core.snapshot_after_entries, core.trailing_entries, core.snapshot_chunk_bytes);
+      core.append_bytes_max, settings.limits.in_flight_messages_max, settings.limits.apply_entries_max,
+      core.entry_cache_bytes, core.snapshot_after_entries, core.trailing_entries, settings.limits.snapshot_chunk_bytes);
   text += fmt::format("maintenance: scrub {} bytes a second after {:.1f} ms, grace period {:.1f} ms\n",
                       settings.scrub_bytes_per_second, ms(settings.scrub_pause), ms(core.torn_write_patience));
   if (settings.starts_lazily) text += "each state machine has a durable index, so nodes with a scrub start lazily\n";

@@ -1,6 +1,7 @@
 // Settings: everything about a run that its seed decides before the run begins.
 #pragma once
 
+#include "base/limits.hpp"
 #include "simulation/hosts.hpp"
 
 #include <libraft/testkit/simulate.hpp>
@@ -8,6 +9,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -97,8 +99,9 @@ enum class Fault : std::uint8_t {
   maintenance,  // no workload, but a phase when all else is healed
   order,
   wall_clock,
+  old_data,  // no workload, but the state of the disks before the first start
 };
-inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::wall_clock) + 1;
+inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::old_data) + 1;
 inline constexpr std::size_t kFaultsOfTheWholeRun = static_cast<std::size_t>(Fault::partition);
 [[nodiscard]] constexpr bool needs_hosts(Fault fault) {
   return fault >= Fault::group_restart && fault <= Fault::group_turnover;
@@ -152,7 +155,9 @@ enum class Purpose : std::uint64_t {
   bounded_reads,
   planned_work,
   order = 9700,
-  wall_clock
+  wall_clock,
+  old_data,
+  late_start
 };
 [[nodiscard]] inline Random stream(std::uint64_t seed, Purpose purpose, std::uint64_t part = 0) {
   return Random(seed, static_cast<std::uint64_t>(purpose) + part);
@@ -187,6 +192,8 @@ struct MachineSettings {
 struct Settings {
   std::uint64_t seed = 1;
   SimulationOptions simulation;  ///< its network applies after healing; `links` applies before
+  base::Limits limits;           ///< of the cluster; the time limits of a run assume them
+  std::function<base::Limits(NodeId)> limits_of = [](NodeId) { return base::Limits{}; };  ///< of each node
   LinkFaults links;
   std::vector<MachineSettings> machines;  ///< by id
   std::set<Fault> faults;

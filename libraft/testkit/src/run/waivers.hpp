@@ -52,8 +52,7 @@
   ROW(state_deleted, 4, "A durable state is deleted, because it is ahead of its damaged log.") \
   ROW(state_unchecked, 15, "A state is not compared at a snapshot, because its disk has a fault.") \
   ROW(superblocks_lost, 1, "The run ends early, because the cluster needs a voter without superblocks.") \
-  ROW(survivor_passed_over, 3, "A recovery tries the next disk, because a damaged one is of no use.") \
-  ROW(versions_held, 1, "The versions need not rise, because a storage holds them back.")
+  ROW(survivor_passed_over, 3, "A recovery tries the next disk, because a damaged one is of no use.")
 // clang-format on
 
 namespace libraft::testkit {

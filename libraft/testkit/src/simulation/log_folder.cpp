@@ -1,6 +1,7 @@
 #include "simulation/log_folder.hpp"
 
 #include "storage/segment/salvage.hpp"
+#include "storage/shared/shared_log.hpp"
 
 #include <libraft/storage/shared_log.hpp>
 
@@ -25,9 +26,9 @@ std::vector<DiskRange> records_before_last_write(const FaultFileSystem& disk) {
     const auto visit = [&](const storage::Place& place, const storage::Record& record) {
       if (record.begins_write) last_write = records.size();
       if (record.type != storage::kPaddingRecord) records.push_back({path, place.offset, record.bytes});
-      return storage::Fault{};
+      return Expected<>{};
     };
-    if (storage::visit_intact_records({&copy, std::string(kLogFolder)}, number_of_segment(path), visit)) return {};
+    if (!storage::visit_intact_records({&copy, std::string(kLogFolder)}, number_of_segment(path), visit)) return {};
   }
   records.resize(last_write);
   return records;
@@ -73,8 +74,8 @@ DiskStorage shared_log_storages(GroupId group) {
   DiskStorage storage;
   storage.make = [group](FileSystem& files, NodeId) {
     const auto log =
-        shared_log(std::string(kLogFolder),
-                   {.files = &files, .segment_bytes = kLogSegmentBytes, .has_thread = false, .may_open_lazily = false});
+        storage::shared::hosted_log(std::string(kLogFolder), {.files = &files, .segment_bytes = kLogSegmentBytes},
+                                    {.has_thread = false, .may_open_lazily = false});
     static_cast<void>(log->open());  // the storage reports the error
     return log->storage(group);
   };

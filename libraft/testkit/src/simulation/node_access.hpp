@@ -3,12 +3,25 @@
 
 #include "node/node.hpp"
 
+#include <libraft/export.hpp>
 #include <libraft/testkit/simulation.hpp>
+
+#include <cstdint>
+#include <functional>
+#include <memory>
 
 namespace libraft::testkit {
 
 /// The node must be up. A crash destroys it, and its requests never complete then.
 [[nodiscard]] node::Node& node_of(Simulation& simulation, NodeId id);
+/// Gives each node its limits, from its next start on.
+LIBRAFT_EXPORT void set_limits(Simulation& simulation, std::function<base::Limits(NodeId)> limits_of);
+/// Returns the options with which the node would start.
+[[nodiscard]] NodeOptions next_options_of(Simulation& simulation, NodeId id);
+/// Returns a storage on the data of a node that is not up. No watcher sees its calls. Not for further groups of hosts.
+[[nodiscard]] std::unique_ptr<Storage> offline_storage_of(Simulation& simulation, NodeId id);
+/// Returns the newest cluster version that the storages of all starts so far have declared.
+[[nodiscard]] std::uint32_t storage_version_of(Simulation& simulation);
 /// Stops the monotonic clock of a paused machine until the pause ends, as a suspension does.
 void suspend_clock(Simulation& simulation, NodeId id);
 /// See SimulatedRuntime::set_wall_offset().

@@ -95,6 +95,24 @@ node::Node& node_of(Simulation& simulation, NodeId id) {
   return *SimulationAccess::world(simulation).member(id).node;
 }
 
+void set_limits(Simulation& simulation, std::function<base::Limits(NodeId)> limits_of) {
+  SimulationAccess::world(simulation).limits_of = std::move(limits_of);
+}
+
+NodeOptions next_options_of(Simulation& simulation, NodeId id) {
+  auto& world = SimulationAccess::world(simulation);
+  return world.options_of(world.member(id));
+}
+
+std::unique_ptr<Storage> offline_storage_of(Simulation& simulation, NodeId id) {
+  auto& world = SimulationAccess::world(simulation);
+  return world.offline_storage_of(world.member(id));
+}
+
+std::uint32_t storage_version_of(Simulation& simulation) {
+  return SimulationAccess::world(simulation).storage_version();
+}
+
 void set_wall_offset(Simulation& simulation, NodeId id, Duration offset) {
   SimulationAccess::world(simulation).member(id).runtime->set_wall_offset(offset);
 }

@@ -46,7 +46,7 @@ class Watchers {
   void on_stepped(NodeId node, const Core& core) const {
     for (Watcher* watcher : list_) watcher->on_stepped(node, core);
   }
-  void on_gauges(NodeId node, const NodeOptions& options, const node::Gauges& gauges) const {
+  void on_gauges(NodeId node, const base::NodeSettings& options, const node::Gauges& gauges) const {
     for (Watcher* watcher : list_) watcher->on_gauges(node, options, gauges);
   }
   void on_settled_leadership(NodeId node, Term term) const {

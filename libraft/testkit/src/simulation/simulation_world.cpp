@@ -103,16 +103,14 @@ void Simulation::World::start(Member& member) {
   watchers_.on_started(member.id, member.lives);
   const std::uint64_t seed = options_.seed * 1000003 + member.id.value * 1009 + member.lives;
   member.node = std::make_unique<node::Node>(options_of(member), components_of(member), *member.runtime,
-                                             node::Randomness{seed, {seed}});
+                                             node::Randomness{seed, {seed}}, limits_of(member.id));
   if (member.budget) member.budget->forget_nodes();
   if (const auto& budget = first_.member(member.id).budget)
     member.node->share_budget(budget->shared(), budget->space());
   if (!watchers_.empty()) member.node->listen(*member.steps);
   member.node->watch_leadership([this, id = member.id](Term term) { watchers_.on_settled_leadership(id, term); });
   member.node->act_as_release(member.release.cluster_version);
-  if (member.release.is_first) member.node->act_as_first_release();
-  network_.set_release(member.node->options().group, member.id,
-                       member.release.is_first ? kBaseClusterVersion : member.release.cluster_version);
+  network_.set_release(member.node->options().group, member.id, member.release.cluster_version);
   member.node->start(detail::make_completion<std::error_code>([](std::error_code) {}));
 }
 
@@ -135,6 +133,7 @@ Components Simulation::World::components_of(Member& member) {
   components.transport = is_on_hosts() ? first_.endpoints_->transport(member.id, group_)
                                        : std::make_unique<SimulatedCard>(network_, member.id);
   components.storage = storage_of(member);
+  storage_version_ = std::min(storage_version_, components.storage->newest_cluster_version());
   components.state_machine = state_machine_(member.id);
   components.observer = std::make_shared<Listener>(*this, member.id);
   if (is_on_hosts()) {
@@ -151,7 +150,10 @@ Components Simulation::World::components_of(Member& member) {
 }
 
 std::unique_ptr<Storage> Simulation::World::storage_of(Member& member) const {
-  if (is_on_hosts()) return first_.member(member.id).log->log().storage(group_);
+  return is_on_hosts() ? first_.member(member.id).log->log().storage(group_) : offline_storage_of(member);
+}
+
+std::unique_ptr<Storage> Simulation::World::offline_storage_of(Member& member) const {
   return member.disk ? disk_storage_.make(member.disk->files(), member.id) : storage_(member.id);
 }
 

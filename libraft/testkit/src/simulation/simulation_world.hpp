@@ -55,7 +55,7 @@ class Simulation::World final : private SimulatedRuntime::Host {
   /// Reports each step of a core to the watchers.
   struct Steps final : node::CoreListener {
     Steps(const Watchers& the_watchers, NodeId the_id) : watchers(the_watchers), id(the_id) {}
-    void on_core_started(const CoreOptions& options, const CoreStart& start, const CoreStatus& status) override {
+    void on_core_started(const base::CoreSettings& options, const CoreStart& start, const CoreStatus& status) override {
       watchers.on_core_started(id, options, start, status);
     }
     void on_core_ended() override { watchers.on_core_ended(id); }
@@ -107,6 +107,12 @@ class Simulation::World final : private SimulatedRuntime::Host {
   void forget_replica(Member& member);
   [[nodiscard]] const SimulatedLog* find_log(NodeId host) const { return first_.member(host).log.get(); }
 
+  // See node_access.hpp.
+  [[nodiscard]] NodeOptions options_of(const Member& member) const;
+  [[nodiscard]] std::unique_ptr<Storage> offline_storage_of(Member& member) const;
+  [[nodiscard]] std::uint32_t storage_version() const { return storage_version_; }
+  std::function<base::Limits(NodeId)> limits_of = [](NodeId) { return base::Limits{}; };
+
   [[nodiscard]] EventHeap& heap() { return heap_; }
   [[nodiscard]] SimulatedNetwork& network() { return network_; }
   [[nodiscard]] SimulatedAgenda& agenda() { return agenda_; }
@@ -122,7 +128,6 @@ class Simulation::World final : private SimulatedRuntime::Host {
   void bury_the_doomed(Member& member);
   void bury(Member& member, Unsynced unsynced);
   void notice_deleted_folder(Member& member);
-  [[nodiscard]] NodeOptions options_of(const Member& member) const;
   [[nodiscard]] Components components_of(Member& member);
   [[nodiscard]] std::unique_ptr<Storage> storage_of(Member& member) const;
   /// Returns the newest members that a running node knows.
@@ -155,6 +160,7 @@ class Simulation::World final : private SimulatedRuntime::Host {
   std::vector<World*> guests_;                   // likewise: the further groups
   SimulatedAgenda agenda_;
   Configuration genesis_;
+  std::uint32_t storage_version_ = kNewestClusterVersion;
   std::vector<Member> members_;
 };
 

@@ -4,6 +4,8 @@
 // and without it.
 #pragma once
 
+#include "base/limits.hpp"
+
 #include <libraft/components.hpp>
 #include <libraft/core.hpp>
 #include <libraft/message.hpp>
@@ -19,6 +21,7 @@
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <variant>
 #include <vector>
 
 namespace libraft::node {
@@ -27,6 +30,12 @@ struct Gauges;
 }  // namespace libraft::node
 
 namespace libraft::testkit {
+
+/// Returns true for an AppendEntries of a leader. With term zero, a follower asks for the versions of its leader.
+[[nodiscard]] inline bool is_append_of_leader(const MessageBody& body) {
+  const auto* const append = std::get_if<AppendEntries>(&body);
+  return append != nullptr && append->term != Term{};
+}
 
 class Simulation;
 
@@ -90,7 +99,7 @@ struct Watcher {
   /// The protocol lane ran a job, and the effects of its steps were handed to the other lanes.
   virtual void on_stepped(NodeId, const Core&) {}
   /// After each on_stepped, and for failed nodes too: the sizes of the node's queues.
-  virtual void on_gauges(NodeId, const NodeOptions&, const node::Gauges&) {}
+  virtual void on_gauges(NodeId, const base::NodeSettings&, const node::Gauges&) {}
   /// The node lets the work of RaftNode::while_leading run in this term. Zero: it tells the work to stop.
   virtual void on_settled_leadership(NodeId, Term) {}
   virtual void on_failed(NodeId, const Failure&) {}

@@ -29,7 +29,6 @@ bool has_vote(const std::set<NodeDisk>& votes, const Peer& voter) {
 Specification::Specification(const CoreOptions& options, const CoreStart& start, const CoreStatus& begin)
     : options_(options),
       applies_durable_only_(start.apply_durable_only),
-      asks_for_versions_(std::min(start.founding_version_max, start.versions.newest.cluster) > kBaseClusterVersion),
       self_(start.recovered.identity),
       now_(begin),
       term_(start.recovered.hard_state.term),
@@ -138,7 +137,7 @@ void Specification::conclude_election(const CoreStep& step) {
     for (const NodeDisk& voter : *answers) know_disk(voter);
   }
   leadership_.term_start = next(log_.last().index);
-  leadership_.is_founding = asks_for_versions_ && log_.last() == LogId{};
+  leadership_.is_founding = log_.last() == LogId{};
   if (leadership_.is_founding) return;
   log_.append(term_);
   turn_.appended = 1;

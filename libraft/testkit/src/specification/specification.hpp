@@ -305,7 +305,7 @@ class Specification {
 
   CoreOptions options_;
   bool applies_durable_only_;
-  bool asks_for_versions_;  ///< as the first leader, before it appends anything
+
   Identity self_;
   CoreStatus now_;  ///< after the last step
   Turn turn_;

@@ -274,7 +274,7 @@ void Specification::judge_attributes(const Configuration& before, const Configur
   for (const MemberAttributes& member : after.attributes) {
     must(has_member(after, member.id), "node {} has attributes, and is no member", member.id.value);
   }
-  if (before.versions.cluster < kAttributesClusterVersion) return;
+  if (before.versions.cluster < kOldestClusterVersion && before.attributes.empty()) return;
   for (const auto* list : {&before.attributes, &after.attributes}) {
     for (const MemberAttributes& member : *list) {
       const MemberAttributes old = attributes_of(before, member.id);
@@ -291,11 +291,9 @@ void Specification::judge_attributes(const Configuration& before, const Configur
 
 void Specification::judge_update(const ChangeOutcome& outcome, const MemberUpdate& update) {
   if (outcome.error) {
-    const Configuration& then = members_.at(turn_.configuration_at.index).value;
     must(outcome.error != errc::not_leader || role_ != Role::leader, "a leader refuses update {} as not_leader",
          outcome.id.value);
-    must(outcome.error != errc::cluster_too_old || then.versions.cluster < kAttributesClusterVersion,
-         "update {} is refused for a version that the cluster has", outcome.id.value);
+    must(outcome.error != errc::cluster_too_old, "update {} is refused for a version", outcome.id.value);
     return;
   }
   const MemberAttributes now = attributes_of(members(), update.id);

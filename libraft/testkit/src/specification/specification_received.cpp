@@ -171,7 +171,7 @@ void Specification::receive(const CoreStep&, const Routing& route, const AppendE
   if (disk == nullptr) return;
   disk->read_acknowledged = std::max(disk->read_acknowledged, reply.read_sequence);
   // A follower does not count while it is too old for the log. The lowest byte of the unused index has its version.
-  const std::uint64_t newest_version = kBaseClusterVersion + reply.rejected.value % 256;
+  const std::uint64_t newest_version = kUnsetClusterVersion + reply.rejected.value % 256;
   const bool counts = reply.accepted && newest_version >= members().versions.cluster;
   if (!counts) leadership_.followers.at(route.from).sent = {};
   if (counts && reply.read_sequence >= disk->first_sequence) match(*disk, reply.match);

@@ -29,7 +29,7 @@ struct Scene {
 
 class Cluster {
  public:
-  Cluster(std::uint64_t seed, std::uint64_t size, const CoreOptions& options)
+  Cluster(std::uint64_t seed, std::uint64_t size, const base::CoreSettings& options)
       : random_(seed), cores_(size, options, seed) {
     cores_.on_restart = [this, options](const CoreNode& node, const CoreStart& start) {
       specifications_.insert_or_assign(node.id, testkit::Specification(options, start, node.core->status()));
@@ -227,8 +227,8 @@ class Cluster {
 };
 
 /// Small bounds, so that each of them is reached soon.
-inline CoreOptions small_options() {
-  CoreOptions options;
+inline base::CoreSettings small_options() {
+  base::CoreSettings options;
   options.append_entries_max = 3;
   options.entry_cache_bytes = 200;
   options.apply_entries_max = 2;

@@ -8,7 +8,7 @@ using namespace libraft;
 using namespace libraft::test::specification;
 
 TEST_CASE("the specification allows what real cores do under random faults") {
-  CoreOptions options = small_options();
+  base::CoreSettings options = small_options();
   REQUIRE(validate(options) == "");
   std::uint64_t most_committed = 0;
   std::uint64_t restores = 0;

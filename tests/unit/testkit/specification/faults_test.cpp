@@ -298,7 +298,7 @@ const Choice kChoices[] = {
 TEST_CASE("the specification refuses a step of a real core after one wrong change") {
   FaultCounts counts(kFaults, kChoices);
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
-    CoreOptions options = small_options();
+    base::CoreSettings options = small_options();
     options.pre_vote = seed % 4 != 0;
     Cluster cluster(seed, 3, options);
     cluster.watch = [&](const testkit::Specification& specification, const Scene& scene) {

@@ -14,7 +14,7 @@ TEST_CASE("the specification allows what real cores do while members and disks c
   std::uint64_t forwarded_reads = 0;
   std::uint64_t refusals = 0;
   for (std::uint64_t seed = 1; seed <= 250; seed += kSeedStep) {
-    CoreOptions options = small_options();
+    base::CoreSettings options = small_options();
     options.pre_vote = seed % 4 != 0;
     options.check_quorum = seed % 5 != 0;
     if (seed % 2 == 0) {  // a new member then needs no snapshot
@@ -43,7 +43,7 @@ TEST_CASE("the specification allows what real cores do with damaged logs") {
   std::uint64_t repairs = 0;
   std::uint64_t waits = 0;
   for (std::uint64_t seed = 1; seed <= 60; seed += kSeedStep) {
-    CoreOptions options = small_options();
+    base::CoreSettings options = small_options();
     options.pre_vote = seed % 4 != 0;
     options.torn_write_patience = seed % 3 == 0 ? Duration::max() : std::chrono::seconds(5);
     INFO("seed " << seed);

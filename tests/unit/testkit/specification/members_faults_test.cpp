@@ -211,7 +211,7 @@ const Choice kMemberChoices[] = {
 TEST_CASE("the specification refuses a step that changes members in a wrong way") {
   FaultCounts counts(kMemberFaults, kMemberChoices);
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
-    CoreOptions options = small_options();
+    base::CoreSettings options = small_options();
     options.pre_vote = seed % 4 != 0;
     options.append_entries_max = 20;
     options.trailing_entries = 200;

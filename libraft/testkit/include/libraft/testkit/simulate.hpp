@@ -75,12 +75,12 @@ struct KeyValueChange {
 
 /// Describes the commands and queries of a key-value service, so that simulate() can check its answers.
 struct KeyValueLanguage {
-  std::function<KeyValueChange(std::string_view command)> change_of;  ///< returns the effect of a command
+  std::function<KeyValueChange(std::string_view command)> change_of = {};  ///< returns the effect of a command
   /// Returns the reply to a command. `before` is the old value of the key, or null if it had none.
-  std::function<Bytes(const KeyValueChange& change, const std::string* before)> reply_to;
-  std::function<std::string(std::string_view query)> key_of;  ///< returns the key that a query reads
+  std::function<Bytes(const KeyValueChange& change, const std::string* before)> reply_to = {};
+  std::function<std::string(std::string_view query)> key_of = {};  ///< returns the key that a query reads
   /// Returns the answer to a query. `value` is the value of the key, or null if it has none.
-  std::function<Result<Bytes>(const std::string* value)> answer_to;
+  std::function<Result<Bytes>(const std::string* value)> answer_to = {};
 };
 
 /// The result of a request of a ServiceClient.
@@ -124,29 +124,29 @@ enum class Stamps {
 /// Several threads call these functions, so they must not share state.
 struct Service {
   /// Creates the state machine in its initial state. It is called for each start of a node.
-  std::function<std::unique_ptr<StateMachine>()> machine;
+  std::function<std::unique_ptr<StateMachine>()> machine = {};
   /// Creates a state machine that is known to be correct. simulate() compares every reply and answer with it.
   ///
   /// Without it, simulate() uses another instance of `machine`. This finds results that differ between runs, but not
   /// results that are always wrong.
-  std::function<std::unique_ptr<StateMachine>()> model;
+  std::function<std::unique_ptr<StateMachine>()> model = {};
   /// Describes the service if its state is a map from keys to values. Set it instead of `model`, because it lets
   /// simulate() check every read. With `model`, simulate() cannot check reads of old states.
-  std::optional<KeyValueLanguage> key_value;
+  std::optional<KeyValueLanguage> key_value = {};
   /// Returns a command that a client sends.
   ///
   /// `number` is different for each command of a run. Include it in the command, so that simulate() notices a command
   /// that is applied twice or was never sent. Use only a few different keys, so that the commands conflict.
-  std::function<Bytes(Random&, std::uint64_t number)> command;
+  std::function<Bytes(Random&, std::uint64_t number)> command = {};
   /// Returns a query that a client sends. Without it, clients do not read.
-  std::function<std::string(Random&)> query;
+  std::function<std::string(Random&)> query = {};
   /// Creates the storages on simulated disks with all their faults. Without `find`, no data is damaged.
   DiskStorage storage = wal_storages();
   /// Creates the storages instead of `storage`. Pass memory_storages to test only the state machine, which is faster.
   ///
   /// It is called once for each run, and the returned function for each start of a node. Such storages have no disk
   /// faults.
-  std::function<std::function<std::unique_ptr<Storage>(NodeId)>()> memory;
+  std::function<std::function<std::unique_ptr<Storage>(NodeId)>()> memory = {};
   /// The NodeOptions::state_machine_version of your service. With the fault "process.upgrade", some nodes begin with
   /// lower ones.
   std::uint32_t state_machine_version = 0;
@@ -181,16 +181,16 @@ struct Service {
 struct SimulateOptions {
   std::uint64_t first_seed = 1;  ///< the seed of the first run; later runs use the next numbers
   /// The maximum number of runs, not zero. The default is one run, unless `minutes` is set.
-  std::optional<std::uint64_t> seeds;
-  std::optional<double> minutes;     ///< no run starts after this many minutes
-  std::size_t jobs = 0;              ///< the number of runs at the same time, up to 1024; zero means one for each core
-  std::optional<std::size_t> nodes;  ///< the number of nodes; by default, the seed decides
-  bool fixed_profile = false;        ///< uses the same options and faults in every run; see docs/using/simulation.md
+  std::optional<std::uint64_t> seeds = {};
+  std::optional<double> minutes = {};  ///< no run starts after this many minutes
+  std::size_t jobs = 0;  ///< the number of runs at the same time, up to 1024; zero means one for each core
+  std::optional<std::size_t> nodes = {};  ///< the number of nodes; by default, the seed decides
+  bool fixed_profile = false;  ///< uses the same options and faults in every run; see docs/using/simulation.md
   /// The kinds of faults (see fault_kinds()). By default, the seed decides.
-  std::optional<std::vector<std::string>> faults;
+  std::optional<std::vector<std::string>> faults = {};
   /// Runs only these faults of the plan. A report gives their numbers.
-  std::optional<std::vector<std::uint64_t>> only_events;
-  std::optional<double> seconds;  ///< how many seconds the faults last; by default, the seed decides
+  std::optional<std::vector<std::uint64_t>> only_events = {};
+  std::optional<double> seconds = {};  ///< how many seconds the faults last; by default, the seed decides
   /// Compares each step of each node with a second, simple implementation of Raft (rule iS11). It usually finds an
   /// error first. Set it to false to see which other rule finds the same error.
   bool specification = true;
@@ -202,7 +202,7 @@ struct SimulateOptions {
   /// Receives the seed of each run before it starts, in the thread of the run. May be empty.
   ///
   /// Use it to learn the seed if your service ends the process.
-  std::function<void(std::uint64_t seed)> on_run;
+  std::function<void(std::uint64_t seed)> on_run = {};
   /// Makes each machine a host of several groups on one shared_log, which replaces the storage of the Service. See
   /// docs/using/simulation.md.
   bool hosts = false;

@@ -32,7 +32,7 @@ struct SimulationOptions {
   /// NodeOptions::bootstrap and wait until change_membership() adds them.
   std::size_t first_voters = 0;
   std::uint64_t seed = 1;             ///< the seed of all random decisions, such as delays and losses
-  CoreOptions core;                   ///< the protocol options of all nodes
+  CoreOptions core = {};              ///< the protocol options of all nodes
   std::uint32_t loss_ppm = 0;         ///< the probability that a message is lost
   std::uint32_t duplication_ppm = 0;  ///< the probability that a message arrives twice
   /// The shortest delay of a message. Messages can overtake each other.
@@ -40,7 +40,7 @@ struct SimulationOptions {
   Duration message_delay_max = std::chrono::milliseconds(2);  ///< the longest delay of a message
   Duration work_delay_max = std::chrono::milliseconds(1);     ///< the longest time that one job of a node takes
   /// Changes the options of a node before each start. May be empty.
-  std::function<void(NodeId, NodeOptions&)> adjust;
+  std::function<void(NodeId, NodeOptions&)> adjust = {};
   bool begins_writes = false;  ///< lets each storage offer Storage::begin_write, as that of a shared log does
 };
 
@@ -75,11 +75,10 @@ enum class Unsynced {
 
 /// The software that a simulated node runs, and how it is set up.
 struct Release {
-  /// Acts like libraft 0.1.0: announces no versions, and reads no message and no data of a newer cluster version.
-  bool is_first = false;
   std::uint32_t state_machine_version = 0;  ///< see NodeOptions::state_machine_version
   bool hold_versions = false;               ///< see NodeOptions::hold_versions
-  /// Acts like the release whose newest cluster version this is. `is_first` overrides it.
+  /// Acts like the release whose newest cluster version this is: at least kOldestClusterVersion. The node reads no
+  /// message and no data of a newer one.
   std::uint32_t cluster_version = kNewestClusterVersion;
 
   friend bool operator==(const Release&, const Release&) = default;
@@ -103,11 +102,11 @@ struct DiskRange {
 /// Creates storages on the simulated disks of a Simulation.
 struct DiskStorage {
   /// Creates the storage of a node on its disk. The simulation calls it for each start of the node.
-  std::function<std::unique_ptr<Storage>(FileSystem&, NodeId)> make;
+  std::function<std::unique_ptr<Storage>(FileSystem&, NodeId)> make = {};
   /// Returns the position of such data on the disk, or nullopt if there is none. Only Simulation::damage() needs it.
-  std::function<std::optional<DiskRange>(const FaultFileSystem&, NodeId, DiskPart)> find;
-  /// Set it if, from cluster version 7 on, the storage loses no acknowledged data when a power failure garbles a sector
-  /// that was being written. simulate() then demands that, and otherwise treats such a sector as damage.
+  std::function<std::optional<DiskRange>(const FaultFileSystem&, NodeId, DiskPart)> find = {};
+  /// Set it if the storage loses no acknowledged data when a power failure garbles a sector that was being written.
+  /// simulate() then demands that, and otherwise treats such a sector as damage.
   bool survives_garbled_sectors = false;
   /// Set it if the same holds for a block of FileSystem::block_bytes. Some disks then have blocks of 8 KiB.
   bool survives_garbled_blocks = false;

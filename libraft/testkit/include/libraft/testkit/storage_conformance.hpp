@@ -78,8 +78,8 @@ struct CrashStateBounds {
   /// In sequences up to this length, each call of the last operation also fails with an I/O error and with a full disk.
   std::size_t failure_operations_max = 2;
   /// Unless it is zero, the disk has sectors of this many bytes, and a power failure also garbles each sector that a
-  /// pending write touches, with the older data in it. It must be a multiple of 512. The storage is then formatted at
-  /// the newest cluster version. Set it if your storage never writes to the only copy of acknowledged data.
+  /// pending write touches, with the older data in it. It must be a multiple of 512. Set it if your storage never
+  /// writes to the only copy of acknowledged data.
   std::size_t garbled_sector_bytes = 0;
 };
 

@@ -4,6 +4,7 @@
 #include "routing/replicas.hpp"
 #include "run/cluster.hpp"
 
+#include <libraft/codec.hpp>
 #include <libraft/error.hpp>
 
 #include <fmt/format.h>
@@ -23,7 +24,7 @@ bool is_between_nodes(const Message& message) {
 bool takes_part(const Message& message) {
   const auto* const vote = std::get_if<RequestVoteReply>(&message.body);
   const auto* const reply = std::get_if<AppendEntriesReply>(&message.body);
-  return std::holds_alternative<AppendEntries>(message.body) || (vote != nullptr && vote->granted) ||
+  return is_append_of_leader(message.body) || (vote != nullptr && vote->granted) ||
          (reply != nullptr && reply->accepted);
 }
 
@@ -116,6 +117,15 @@ DescribeState GroupWatch::describer() {
     const Result<std::string> state = state_of(machine.inner());
     return state ? std::optional(*state) : std::nullopt;
   };
+}
+
+void GroupWatch::judge_first_entry(NodeId leader, const Entry& entry) {
+  const Result<Configuration> first = decode_configuration(entry.data);
+  if (!first || !known_ || !has_one_history_ || known_->restarted.contains(leader)) return;
+  const auto has_joined = [this](const Peer& voter) { return known_->hosts.contains(voter.id); };
+  if (first->versions.cluster >= known_->version || !std::ranges::all_of(first->voters, has_joined)) return;
+  fail("iV7", leader,
+       fmt::format("it begins with version {}, and the placement has {}", first->versions.cluster, known_->version));
 }
 
 // Events.

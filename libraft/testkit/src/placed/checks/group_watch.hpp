@@ -12,10 +12,20 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
+#include <set>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace libraft::testkit::placed {
+
+/// The cluster version that a placement has committed, and the hosts that have joined it.
+struct KnownVersion {
+  std::uint32_t version = kOldestClusterVersion;
+  std::set<NodeId> hosts = {};
+  std::set<NodeId> restarted = {};  ///< since then; such a host may start its replica before it has read the map
+};
 
 class GroupWatch final : public Watcher {
  public:
@@ -33,6 +43,17 @@ class GroupWatch final : public Watcher {
   void expect_histories();
   /// Its nodes may meet those of another cluster.
   void expect_strangers();
+
+  // iV7: a placed group begins at the version that the placement knows, also while one of its hosts is down.
+
+  /// The operator asks for the group. Only the first call counts, because it may take effect at any later time.
+  void on_creation(KnownVersion known) {
+    if (!known_) known_ = std::move(known);
+  }
+  void on_host_started(NodeId host) {
+    if (known_) known_->restarted.insert(host);
+  }
+  void judge_first_entry(NodeId leader, const Entry& entry);
 
   void on_time(TimePoint now) override;
   void on_invoked(const Operation& operation) override;
@@ -77,6 +98,7 @@ class GroupWatch final : public Watcher {
   std::deque<ReplicaWatch> replicas_;  // by host
   std::map<Incarnation, History*> members_;
   std::map<std::uint64_t, Operation> open_;  // by id
+  std::optional<KnownVersion> known_;
   bool has_one_history_ = true;
 };
 

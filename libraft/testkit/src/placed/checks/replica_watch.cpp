@@ -19,8 +19,7 @@ const Message* followed_in(const node::CoreStep& step) {
   const auto* const received = std::get_if<MessageReceived>(&step.event);
   if (received == nullptr || step.effects.refused) return nullptr;
   const Message& message = received->message;
-  const bool is_of_leader =
-      std::holds_alternative<AppendEntries>(message.body) || std::holds_alternative<InstallSnapshot>(message.body);
+  const bool is_of_leader = is_append_of_leader(message.body) || std::holds_alternative<InstallSnapshot>(message.body);
   const bool is_of_stranger = step.before.founder != Incarnation{} && core::founder_in(message) != step.before.founder;
   const bool follows = step.after.leader == message.route.from && step.after.term == term_of(message.body);
   return is_of_leader && follows && !is_of_stranger ? &message : nullptr;

@@ -52,8 +52,7 @@ class DiskReader {
   }
 
   void read(Storage& storage, StoredReplica replica) {
-    std::string reason;
-    const Result<storage::OldData> old = storage::open_old_data(storage, true, reason);
+    const Expected<storage::OldData> old = storage::open_old_data(storage, true);
     if (!old) return;
     const RecoveredState& state = old->found.state;
     replica.incarnation = state.identity.incarnation;

@@ -174,7 +174,7 @@ void Incident::recover_alone() {
   }
   fleet_.run_for(1s);
   const auto has_ended = std::make_shared<bool>();
-  recoveries_.begin(fleet_.host(survivor), {.done = [has_ended](const hosting::Planned&) { *has_ended = true; }});
+  recoveries_.begin(fleet_.host(survivor), {.done = [has_ended](const Expected<RecoveryPlan>&) { *has_ended = true; }});
   fleet_.run_until([&] { return *has_ended; }, kOutage);
   take_image_of_survivor();
   faults_.release();
@@ -442,7 +442,7 @@ bool Incident::begin_drill() {
   fleet_.run_until([this] { return host().is_member(); }, kPatience);
   foreign_groups_ = {group_};
   const auto has_ended = std::make_shared<bool>();
-  calls_.restore(host(), group_, [has_ended](const hosting::Outcome& failure) { *has_ended = !failure; });
+  calls_.restore(host(), group_, [has_ended](const Expected<>& done) { *has_ended = done.has_value(); });
   if (!fleet_.run_until([&] { return *has_ended; }, kPatience)) fleet_.stage.fail("iM5", "a spare restores no backup");
   fleet_.site.ledger.expect_other_cluster(host().placement());
   for (std::uint64_t count = random_.below(8); count > 0; --count) clients_.write(host(), group_);

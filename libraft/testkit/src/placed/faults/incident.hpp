@@ -20,7 +20,7 @@ class Incident {
   enum class Kind : std::uint8_t {
     none,
     restore,   ///< a group is deleted or loses its only disk, and comes back from a backup
-    upgrade,   ///< from a release without a placement
+    upgrade,   ///< from the previous release
     disaster,  ///< two hosts are lost
     new_address,
     wiped_founder,     ///< at the very beginning

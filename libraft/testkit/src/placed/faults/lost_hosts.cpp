@@ -35,7 +35,7 @@ bool recover_lost(const Incident::Actors& actors, SimulatedHost& host, RandomStr
       if (first->survivor == NodeId{} && each.group != GroupId{}) *first = each;
     }
   };
-  call.done = [result](const hosting::Planned& planned) { *result = !planned.failure; };
+  call.done = [result](const Expected<RecoveryPlan>& planned) { *result = planned.has_value(); };
   actors.recoveries.begin(host, std::move(call));
   // The plan has checked the room, so the volume fills only when the survivor stops its replica.
   const auto is_stopping = [&] {

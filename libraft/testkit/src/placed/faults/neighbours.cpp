@@ -37,7 +37,7 @@ void Neighbours::found(std::size_t count, const std::vector<Peer>& members) {
   const auto has_ended = std::make_shared<bool>();
   if (first.cluster() == nullptr) return;
   first.cluster()->placer().run(placement::Create{{kGroupOfNeighbours}, count}, kPatience,
-                                [has_ended](const hosting::Outcome& /*failure*/) { *has_ended = true; });
+                                [has_ended](const Expected<>& /*done*/) { *has_ended = true; });
   fleet_.run_until([&] { return *has_ended; }, kPatience);
   fleet_.site.ledger.expect_other_cluster(first.placement());
   clients_.write(first, kGroupOfNeighbours);
@@ -66,8 +66,7 @@ void Neighbours::add_host_of_trial() {
   misadded_ = members.back().id;
   fleet_.stage.strike("operator.wrong_address", caller.id());
   if (random_.below(4) != 0) cut_off(fleet_.neighbours.back().id(), true);
-  if (caller.cluster() != nullptr)
-    caller.call(caller.cluster()->add(members.back(), 3s), [](const hosting::Outcome&) {});
+  if (caller.cluster() != nullptr) caller.call(caller.cluster()->add(members.back(), 3s), [](const Expected<>&) {});
   fleet_.run_for(1s);
   cut_off(fleet_.neighbours.back().id(), false);
   for (int i = 0; i < 4; ++i) clients_.write(fleet_.neighbours.back(), kGroupOfNeighbours);
@@ -115,7 +114,7 @@ void Neighbours::bootstrap_beside_import(GroupId group) {
   fleet_.stage.strike("operator.import", survivor.id());
   for (SimulatedHost& each : fleet_.neighbours) start(each, members);
   const auto has_ended = std::make_shared<bool>();
-  calls_.restore(survivor, group, [has_ended](const hosting::Outcome& /*failure*/) { *has_ended = true; });
+  calls_.restore(survivor, group, [has_ended](const Expected<>& /*done*/) { *has_ended = true; });
   fleet_.run_until([&] { return *has_ended && survivor.status({}).commit != LogIndex{}; }, kPatience);
   const Incarnation imported = survivor.placement();
   fleet_.site.ledger.expect_other_cluster(imported);

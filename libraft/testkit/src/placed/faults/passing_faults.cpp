@@ -57,14 +57,22 @@ void PassingFaults::draw_background() {
 void PassingFaults::start(NodeId id) {
   if (is_held_down(id) || fleet_.scrapped.contains(id)) return;
   fleet_.started.insert(id);
-  if (!fleet_.host(id).is_up() && random_.below(2) == 0) old_.erase(id);
-  fleet_.host(id).start(old_.contains(id));
+  if (!fleet_.host(id).is_up()) fleet_.host(id).start(software_[id] = draw_software(id));
 }
 
 void PassingFaults::start_old(NodeId id) {
   fleet_.started.insert(id);
-  old_.insert(id);
-  fleet_.host(id).start(true);
+  founded_old_.insert(id);
+  is_held_ = true;
+  fleet_.host(id).start(software_[id] = Software::previous);
+}
+
+Software PassingFaults::draw_software(NodeId id) {
+  const bool is_old = random_.below(2) != 0;
+  is_held_ = is_held_ && random_.below(4) != 0;
+  const bool may_return = is_held_ && founded_old_.contains(id) && !fleet_.host(id).machine.has_allowed_rise;
+  if (is_old && (software_[id] == Software::previous || may_return)) return Software::previous;
+  return is_held_ ? Software::held : Software::newest;
 }
 
 void PassingFaults::inject() {
@@ -159,6 +167,7 @@ void PassingFaults::heal() {
   fleet_.network.heal();
   fleet_.network.set_all({});
   fleet_.site.duplication_ppm = 0;
+  is_held_ = false;
   for (const NodeId id : fleet_.started) {
     SimulatedHost& host = fleet_.host(id);
     host.machine.recoveries_until_power_cut = 0;
@@ -166,7 +175,8 @@ void PassingFaults::heal() {
     host.machine.disk.disk.free();
     host.machine.runtime.slow_disk(1);
     // One that is starting or stopping may be about to end.
-    if (old_.erase(id) + broken_.erase(id) != 0 || host.local() == nullptr) host.crash();
+    const bool is_upgraded = std::exchange(software_[id], Software::newest) != Software::newest;
+    if (broken_.erase(id) != 0 || is_upgraded || host.local() == nullptr) host.crash();
     start(id);
   }
 }

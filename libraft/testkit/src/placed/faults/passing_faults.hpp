@@ -22,7 +22,7 @@ class LIBRAFT_EXPORT PassingFaults {
   /// Draws the faults of the links and the clocks that last until heal().
   void draw_background();
   void start(NodeId id);
-  /// The host runs release 0.10.0 until some restart.
+  /// The host runs the previous release until some restart. At first, all upgraded hosts have a hold, and may return.
   void start_old(NodeId id);
   void inject();
   /// Its kind and its victim do not depend on the faults before it, so that a run can leave those out.
@@ -49,12 +49,15 @@ class LIBRAFT_EXPORT PassingFaults {
   void note_broken(NodeId id) { broken_.insert(id); }
 
  private:
+  [[nodiscard]] Software draw_software(NodeId id);
   void disturb_machine(SimulatedHost& host, std::uint64_t kind);
   void disturb_links(NodeId id, std::uint64_t kind);
 
   Fleet& fleet_;
   RandomStream random_;
-  std::set<NodeId> old_;
+  std::set<NodeId> founded_old_;
+  std::map<NodeId, Software> software_;  // of the last start
+  bool is_held_ = false;                 // the operator has not ended the hold of the upgrade
   std::set<NodeId> broken_;
   std::map<NodeId, TimePoint> down_until_;
   TimePoint split_until_;

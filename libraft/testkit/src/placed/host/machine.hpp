@@ -94,6 +94,8 @@ class Machine final : private SimulatedRuntime::Host {
   HostDisk disk;
   std::function<void()> after_job;
   std::uint64_t recoveries_until_power_cut = 0;  ///< the power fails just after that many; zero: never
+  std::optional<std::size_t> starts_max;         ///< see hosting::Process
+  bool has_allowed_rise = false;                 ///< so its host must not return to the previous release
   bool may_be_wiped = false;                     ///< the host has told the operator so
   TimePoint new_replicas_hang_until;             ///< as if their snapshots were large
 

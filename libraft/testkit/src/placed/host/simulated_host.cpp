@@ -12,7 +12,6 @@ namespace libraft::testkit::placed {
 namespace {
 
 using namespace std::chrono_literals;
-using hosting::Outcome;
 
 /// Also acts on the lines that tell of a rare situation.
 class HostLog final : public Logger {
@@ -38,16 +37,10 @@ class HostLog final : public Logger {
   Stage& stage_;
 };
 
-task::Task<Outcome> start_alone(hosting::LocalGroups& local) {
-  Outcome failure = local.open();
-  if (!failure) failure = co_await local.start_stored();
-  co_return failure;
-}
-
 }  // namespace
 
-SimulatedHost::Life::Life(SimulatedHost& host, bool is_old)
-    : process(host.machine, is_old,
+SimulatedHost::Life::Life(SimulatedHost& host)
+    : process(host.machine, host.software_,
               {[&host](GroupId group) {
                  host.notice_if_gone(group);
                  host.life_->stopped.erase(group);
@@ -55,7 +48,7 @@ SimulatedHost::Life::Life(SimulatedHost& host, bool is_old)
                [&host](GroupId group) { host.stored_.insert(group); },
                [&host](GroupId group) { host.life_->stopped.insert(group); }}),
       local(host.setup, process),
-      cluster(is_old ? nullptr : std::make_unique<hosting::HostCluster>(local)) {}
+      cluster(std::make_unique<hosting::HostCluster>(local)) {}
 
 SimulatedHost::SimulatedHost(Site& site, NodeId host) : machine(site, host), stage_(site.stage) {
   machine.after_job = [this] { after_job(); };
@@ -69,6 +62,7 @@ SimulatedHost::SimulatedHost(Site& site, NodeId host) : machine(site, host), sta
     shorten_times(options);
     options.sleep_interval = 3s;
     options.state_machine_version = stage_.service.state_machine_version;
+    options.hold_versions = software_ == Software::held;
     options.stamps_commands = stage_.stamps_commands;
     if (options.group == stage_.held_group) options.core.held_bytes_max = 64u << 20;
   };
@@ -83,27 +77,28 @@ SimulatedHost::~SimulatedHost() = default;
 
 // The life of the process.
 
-void SimulatedHost::start(bool is_old) {
+void SimulatedHost::start(Software software) {
   if (life_) return;
   stage_.trace(fmt::format("host {} starts", id().value));
   ++lives_;
   machine.site.listening.insert(id());
   is_serving_ = has_ended_ = false;
-  life_ = std::make_unique<Life>(*this, is_old);
-  call(is_old ? start_alone(life_->local) : life_->cluster->start(),
-       [this](const Outcome& failure) { on_started(failure); });
+  software_ = software;
+  for (GroupId group{1}; group.value <= kGroups; ++group.value) machine.site.watch(group).on_host_started(id());
+  life_ = std::make_unique<Life>(*this);
+  call(life_->cluster->start(), [this](const Expected<>& started) { on_started(started); });
 }
 
-void SimulatedHost::on_started(const Outcome& failure) {
-  is_serving_ = !failure;
-  has_ended_ = failure.has_value();
-  if (!failure) return;
-  stage_.trace(fmt::format("host {} does not start: {}", id().value, failure->reason));
+void SimulatedHost::on_started(const Expected<>& started) {
+  is_serving_ = started.has_value();
+  has_ended_ = !started;
+  if (started) return;
+  const std::string complaint = fmt::format("host {} does not start: {}", id().value, started.error().reason);
+  stage_.trace(complaint);
   // Only the ids of further folders need space at once.
-  const bool must_wait = failure->error == errc::no_space && setup.more_folders.empty();
+  const bool must_wait = started.error().error == errc::no_space && setup.more_folders.empty();
   const bool has_fault = machine.disk.disk.has_had_fault() || machine.disk.disk.may_refuse_writes();
-  if (!may_refuse_start && (must_wait || !has_fault))
-    stage_.fail("iM5", fmt::format("host {} does not start: {}", id().value, failure->reason));
+  if (!may_refuse_start && (must_wait || !has_fault)) stage_.fail("iM5", complaint);
 }
 
 void SimulatedHost::on_thrown() {
@@ -121,14 +116,14 @@ void SimulatedHost::after_job() {
 void SimulatedHost::give_way(Incarnation other) {
   stage_.strike("operator.give_way", id());
   machine.site.meetings.allow_leaving(id());
-  cluster()->placer().give_way(other, 1min, [](const Outcome& /*failure*/) {});
+  cluster()->placer().give_way(other, 1min, [](const Expected<>& /*done*/) {});
 }
 
 void SimulatedHost::stop() {
   if (cluster() == nullptr) return;
   is_serving_ = false;
   life_->placement_at_stop = placement();
-  call(life_->cluster->stop({}), [this](const Outcome& /*failure*/) { has_ended_ = true; });
+  call(life_->cluster->stop({}), [this](const Expected<>& /*done*/) { has_ended_ = true; });
 }
 
 void SimulatedHost::crash(Unsynced unsynced) {
@@ -185,12 +180,7 @@ void SimulatedHost::forget_replicas(bool with_placement) {
 }
 
 void SimulatedHost::visit(GroupId group, const std::function<void(node::Node&)>& use) const {
-  if (!life_) return;
-  if (life_->cluster) {
-    life_->cluster->nodes().visit(group, use);
-  } else {
-    life_->local.table->visit(group, [&use](const hosting::Replica& replica) { use(*replica.node); });
-  }
+  if (life_ && life_->cluster) life_->cluster->nodes().visit(group, use);
 }
 
 Status SimulatedHost::status(GroupId group) const {

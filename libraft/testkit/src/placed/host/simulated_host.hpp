@@ -25,8 +25,8 @@ class LIBRAFT_EXPORT SimulatedHost {
   SimulatedHost(const SimulatedHost&) = delete;
   SimulatedHost& operator=(const SimulatedHost&) = delete;
 
-  /// Uses `setup`. With `is_old`, it acts as release 0.10.0, which has neither a router nor a placer.
-  void start(bool is_old = false);
+  /// Uses `setup`.
+  void start(Software software = Software::newest);
   /// Stops cleanly, which takes time.
   void stop();
   void crash(Unsynced unsynced = Unsynced::drawn);
@@ -73,7 +73,7 @@ class LIBRAFT_EXPORT SimulatedHost {
 
  private:
   struct Life {
-    Life(SimulatedHost& host, bool is_old);
+    explicit Life(SimulatedHost& host);
 
     SimulatedProcess process;
     hosting::LocalGroups local;
@@ -89,7 +89,7 @@ class LIBRAFT_EXPORT SimulatedHost {
   [[nodiscard]] Incarnation founder_of(GroupId group) const;
   [[nodiscard]] Origin origin_of(GroupId group) const;
   [[nodiscard]] std::unique_ptr<StateMachine> make_machine(GroupId group);
-  void on_started(const hosting::Outcome& failure);
+  void on_started(const Expected<>& started);
   void on_thrown();
   void after_job();
   /// Tells the checks if a replica has been deleted or set aside. Returns true if its place is free.
@@ -97,6 +97,7 @@ class LIBRAFT_EXPORT SimulatedHost {
 
   Stage& stage_;
   std::unique_ptr<Life> life_;
+  Software software_ = Software::newest;
   std::uint64_t lives_ = 0;
   std::set<GroupId> stored_;  // whose replicas have had a core, and were not found gone since
   bool is_serving_ = false;

@@ -15,8 +15,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::uint32_t kOldClusterVersion = 6;
-
 }  // namespace
 
 void shorten_times(NodeOptions& options) {
@@ -50,7 +48,7 @@ class SimulatedProcess::WatchedNode final : private node::CoreListener, private 
                  node::Randomness{machine_.draw(), {machine_.draw()}});
     if (has_budget_) node->share_budget(std::move(parts.budget), std::move(parts.space));
     if (has_budget_) lanes_.runtime.hang_until(machine_.new_replicas_hang_until);
-    if (process.is_old_) node->act_as_release(kOldClusterVersion);
+    if (process.software_ == Software::previous) node->act_as_release(kOldestClusterVersion);
     if (watch_ != nullptr) node->listen(*this);
     if (is_in_place) lanes_.after_protocol = [this] { after_protocol(*node); };
   }
@@ -70,12 +68,17 @@ class SimulatedProcess::WatchedNode final : private node::CoreListener, private 
   [[nodiscard]] NodeId host() const { return machine_.id; }
   [[nodiscard]] const Watchers& watchers() const { return watch_->on(host()).watchers; }
 
-  void on_core_started(const CoreOptions& options, const CoreStart& start, const CoreStatus& status) override {
+  void on_core_started(const base::CoreSettings& options, const CoreStart& start, const CoreStatus& status) override {
     process_.hooks_.on_stored(group_);
     watchers().on_core_started(host(), options, start, status);
   }
   void on_core_ended() override { watchers().on_core_ended(host()); }
-  void on_core_step(const node::CoreStep& step) override { watchers().on_core_step(host(), step); }
+  void on_core_step(const node::CoreStep& step) override {
+    watchers().on_core_step(host(), step);
+    if (step.after.role != Role::leader || !step.effects.persist || step.effects.persist->entries.empty()) return;
+    const Entry& entry = step.effects.persist->entries.front();
+    if (entry.id.index == LogIndex{1}) watch_->judge_first_entry(host(), entry);
+  }
 
   void on_event(const NodeEvent& event) noexcept override {
     const auto* const changed = std::get_if<StateChanged>(&event);
@@ -119,8 +122,8 @@ class SimulatedProcess::WatchedNode final : private node::CoreListener, private 
   bool has_stopped_ = false;
 };
 
-SimulatedProcess::SimulatedProcess(Machine& machine, bool is_old, Hooks hooks)
-    : machine_(machine), is_old_(is_old), hooks_(std::move(hooks)), routers_(1 + machine.random.below(2)) {
+SimulatedProcess::SimulatedProcess(Machine& machine, Software software, Hooks hooks)
+    : machine_(machine), software_(software), hooks_(std::move(hooks)), routers_(1 + machine.random.below(2)) {
   for (Runtime*& runtime : routers_) runtime = &machine_.take_lanes().runtime;
 }
 
@@ -129,9 +132,11 @@ std::chrono::system_clock::time_point SimulatedProcess::wall_time() const {
          std::chrono::floor<std::chrono::system_clock::duration>(now().time_since_epoch());
 }
 
-Result<hosting::Replica> SimulatedProcess::make_node(Parts parts, std::string& reason) {
-  if (reason = validate(parts.options); !reason.empty()) return errc::invalid_options;
+Expected<hosting::Replica> SimulatedProcess::make_node(Parts parts) {
+  if (std::string reason = validate(parts.options); !reason.empty())
+    return failed(errc::invalid_options, std::move(reason));
   const GroupId group = parts.options.group;
+  if (software_ != Software::previous && !parts.options.hold_versions) machine_.has_allowed_rise = true;
   const bool is_of_user = !parts.components.transport;
   const bool is_in_place = is_of_user || group == routing::kPlacementGroup;
   if (is_of_user) parts.components.transport = machine_.transport(group);
@@ -141,11 +146,11 @@ Result<hosting::Replica> SimulatedProcess::make_node(Parts parts, std::string& r
   return hosting::Replica{group, {watched, &watched->node.value()}};
 }
 
-void SimulatedProcess::probe(const Peer& host, std::function<void(hosting::Outcome)> done) {
+void SimulatedProcess::probe(const Peer& host, std::function<void(Expected<>)> done) {
   for (const NodeId id : machine_.site.listening) {
     if (machine_.site.addresses.at(id) != host.address) continue;
-    return done(machine_.site.id_of(id) == host.id ? hosting::Outcome()
-                                                   : Failure{errc::identity_mismatch, "another node has this address"});
+    return done(machine_.site.id_of(id) == host.id ? Expected<>()
+                                                   : failed(errc::identity_mismatch, "another node has this address"));
   }
 }
 

@@ -17,6 +17,13 @@ namespace libraft::testkit::placed {
 /// Makes the times of a node so short, and its snapshots so frequent, that a run of seconds has many of each.
 void shorten_times(NodeOptions& options);
 
+/// What a host runs during a rolling upgrade.
+enum class Software {
+  newest,
+  held,      ///< the newest release with NodeOptions::hold_versions
+  previous,  ///< the release of kOldestClusterVersion
+};
+
 class SimulatedProcess final : public hosting::Process, private Job {
  public:
   struct Hooks {
@@ -25,8 +32,7 @@ class SimulatedProcess final : public hosting::Process, private Job {
     std::function<void(GroupId)> on_stopped;   ///< the host has let go of the node of a group of the user
   };
 
-  /// With `is_old`, its nodes act as those of release 0.10.0.
-  SimulatedProcess(Machine& machine, bool is_old, Hooks hooks);
+  SimulatedProcess(Machine& machine, Software software, Hooks hooks);
   virtual ~SimulatedProcess() = default;
   SimulatedProcess(const SimulatedProcess&) = delete;
   SimulatedProcess& operator=(const SimulatedProcess&) = delete;
@@ -45,13 +51,14 @@ class SimulatedProcess final : public hosting::Process, private Job {
   void call_log(std::function<void()> call) override { call(); }
   void watch(std::shared_ptr<hosting::GroupTable> /*table*/,
              std::shared_ptr<const hosting::LogFolders> /*logs*/) override {}
-  [[nodiscard]] hosting::Outcome listen() override { return {}; }
+  [[nodiscard]] Expected<> listen() override { return {}; }
   [[nodiscard]] std::unique_ptr<Transport> transport() override { return machine_.transport({}); }
-  void probe(const Peer& host, std::function<void(hosting::Outcome)> done) override;
-  [[nodiscard]] Result<hosting::Replica> make_node(Parts parts, std::string& reason) override;
+  void probe(const Peer& host, std::function<void(Expected<>)> done) override;
+  [[nodiscard]] Expected<hosting::Replica> make_node(Parts parts) override;
   void on_stopping(GroupId /*group*/) override {}
   void on_stopped(GroupId group) override { hooks_.on_stopped(group); }
   void adjust_placement(NodeOptions& options) override { shorten_times(options); }
+  [[nodiscard]] std::size_t starts_max() const override { return machine_.starts_max.value_or(hosting::kStartsMax); }
   [[nodiscard]] std::size_t workers() const override { return routers_.size(); }
   [[nodiscard]] Runtime& router_runtime(std::size_t worker) override { return *routers_.at(worker); }
   [[nodiscard]] Runtime& add_runtime() override { return machine_.take_lanes().runtime; }
@@ -69,7 +76,7 @@ class SimulatedProcess final : public hosting::Process, private Job {
   void run() noexcept override;
 
   Machine& machine_;
-  const bool is_old_;
+  const Software software_;
   const Hooks hooks_;
   const std::shared_ptr<FileSystem> files_ = machine_.disk.mount();
   Runtime& writer_ = machine_.take_lanes().runtime;

@@ -14,7 +14,6 @@ namespace libraft::testkit::placed {
 namespace {
 
 using namespace std::chrono_literals;
-using hosting::Outcome;
 
 constexpr Duration kLasting = 1h;
 
@@ -104,8 +103,8 @@ void Drill::obstruct_operation() {
   };
   fleet_.run_until(watch_space, 3s);
   const std::set<GroupId> before = groups_of_victim();
-  const Outcome failure = outcome_of(witness_.cluster()->run(draw_operation(), 12s), watch_space);
-  if (failure && failure->error == errc::timeout) check_obstacle(failure->reason, troubled);
+  const Expected<> done = outcome_of(witness_.cluster()->run(draw_operation(), 12s), watch_space);
+  if (!done && done.error().error == errc::timeout) check_obstacle(done.error().reason, troubled);
   for (const GroupId group : is_full ? groups_of_victim() : before) {
     if (!before.contains(group) && map()->find(group)->members.has(victim_))
       stage_.fail("iM13", fmt::format("host {} gets group {} without the space for it", victim_.value, group.value));
@@ -130,7 +129,7 @@ void Drill::move_held_group() {
   for (std::size_t move = 0; move < 2 * voters; ++move) {
     for (int i = 0; i < 16; ++i) clients_.write(witness_, group);
     const placement::Move next{group, queue.at(move % queue.size()), queue.at((move + voters) % queue.size())};
-    if (outcome_of(witness_.cluster()->run(next, 3s))) break;
+    if (!outcome_of(witness_.cluster()->run(next, 3s))) break;
   }
   fleet_.run_for(1s);
   if (const std::error_code error = reader.catch_up(fleet_.host(victim_)))
@@ -141,16 +140,16 @@ void Drill::move_held_group() {
 void Drill::reuse_address() {
   stage_.strike("drill.new_id", victim_);
   const Peer successor{unused_host(), fleet_.site.addresses.at(victim_)};
-  if (outcome_of(witness_.cluster()->add(successor, kPatience)).value_or(Failure()).error != errc::invalid_argument)
+  if (outcome_of(witness_.cluster()->add(successor, kPatience)).error_or(Failure()).error != errc::invalid_argument)
     return stage_.fail("iM12", fmt::format("host {} is added at the address of a running one", successor.id.value));
   faults_.hold_down(victim_, kLasting);
   fleet_.started.erase(victim_);
   fleet_.site.addresses[successor.id] = successor.address;
   fleet_.host(successor.id).setup.members = {calls_.addition_of(witness_.id()).host, successor};
   faults_.start(successor.id);
-  Outcome failure = outcome_of(witness_.cluster()->add(successor, kPatience));
-  if (!failure && !calls_.complete(placement::Remove{victim_})) failure = Failure{{}, "its removal is refused"};
-  if (failure) stage_.fail("iM12", fmt::format("no new id replaces host {}: {}", victim_.value, failure->reason));
+  Expected<> done = outcome_of(witness_.cluster()->add(successor, kPatience));
+  if (done && !calls_.complete(placement::Remove{victim_})) done = failed({}, "its removal is refused");
+  if (!done) stage_.fail("iM12", fmt::format("no new id replaces host {}: {}", victim_.value, reason_or_done(done)));
 }
 
 // Operations.
@@ -195,16 +194,16 @@ void Drill::check_obstacle(const std::string& reason, const std::set<NodeId>& tr
     stage_.fail("iM12", "an operation waits, and names no obstacle that exists: " + reason);
 }
 
-Outcome Drill::outcome_of(task::Task<Outcome> call, const std::function<void()>& after_event) {
-  const auto result = std::make_shared<std::optional<Outcome>>();
-  witness_.call(std::move(call), [result](const Outcome& outcome) { *result = outcome; });
+Expected<> Drill::outcome_of(task::Task<Expected<>> call, const std::function<void()>& after_event) {
+  const auto result = std::make_shared<std::optional<Expected<>>>();
+  witness_.call(std::move(call), [result](const Expected<>& outcome) { *result = outcome; });
   const auto has_ended = [&] {
     if (after_event) after_event();
     return result->has_value();
   };
   fleet_.run_until(has_ended, 2 * kPatience);
-  Outcome outcome = result->value_or(Failure{errc::timeout, "the call does not return"});
-  stage_.trace(fmt::format("the call on host {}: {}", witness_.id().value, outcome ? outcome->reason : "done"));
+  Expected<> outcome = result->value_or(failed(errc::timeout, "the call does not return"));
+  stage_.trace(fmt::format("the call on host {}: {}", witness_.id().value, reason_or_done(outcome)));
   return outcome;
 }
 

@@ -37,8 +37,7 @@ class LIBRAFT_EXPORT Drill {
   [[nodiscard]] placement::Operation draw_operation();
   void check_obstacle(const std::string& reason, const std::set<NodeId>& troubled);
   /// Waits for the end of a call on `witness_`.
-  [[nodiscard]] hosting::Outcome outcome_of(task::Task<hosting::Outcome> call,
-                                            const std::function<void()>& after_event = {});
+  [[nodiscard]] Expected<> outcome_of(task::Task<Expected<>> call, const std::function<void()>& after_event = {});
   /// Looks at `condition` now and then, and reports `complaint` if it does not come true.
   void expect(const std::function<bool()>& condition, std::string_view complaint);
   [[nodiscard]] std::shared_ptr<const placement::ClusterMap> map() const;

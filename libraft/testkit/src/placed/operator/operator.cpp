@@ -1,7 +1,9 @@
 #include "placed/operator/operator.hpp"
 
+#include "core/members.hpp"
 #include "host/cluster/recovery.hpp"
 #include "host/cluster/restore.hpp"
+#include "routing/replicas.hpp"
 
 #include <libraft/backup.hpp>
 
@@ -20,7 +22,6 @@ namespace libraft::testkit::placed {
 namespace {
 
 using namespace std::chrono_literals;
-using hosting::Outcome;
 
 constexpr Duration kCallTimeout = 3s;
 
@@ -29,6 +30,16 @@ std::string_view name_of(const placement::Operation& operation) {
                                                    "add_host",      "remove_host",   "rebalance",
                                                    "set_replicas",  "maintenance",   "cancel"};
   return operation.index() < kNames.size() ? kNames.at(operation.index()) : "another call";
+}
+
+KnownVersion known_to(const SimulatedHost& host) {
+  const Status own = host.status(routing::kPlacementGroup);
+  const std::shared_ptr<const placement::ClusterMap> map = host.cluster()->placer().map().copy();
+  KnownVersion known{own.versions.cluster};
+  for (const NodeId id : core::members(own.configuration)) {
+    if (map->find(id) != nullptr && map->find(id)->has_joined) known.hosts.insert(id);
+  }
+  return known;
 }
 
 /// Returns an empty text after an error.
@@ -54,19 +65,17 @@ struct Restoring {
   FaultFileSystem files;
 };
 
-task::Task<Outcome> restore_from(hosting::HostCluster& cluster, std::shared_ptr<Restoring> restoring,
-                                 PlacementOptions options) {
+task::Task<Expected<>> restore_from(hosting::HostCluster& cluster, std::shared_ptr<Restoring> restoring,
+                                    PlacementOptions options) {
   const std::unique_ptr<File> file = restoring->files.open("/backup", OpenMode::read).value();
-  Outcome failure = co_await hosting::restore_groups(cluster, *file, std::move(options));
-  co_return failure;
+  co_return co_await hosting::restore_groups(cluster, *file, std::move(options));
 }
 
 task::Task<task::Done> save_replica(Fleet& fleet, SimulatedHost& host, hosting::LocalGroups& local, std::string id,
                                     bool discards) {
-  std::string reason;
-  Result<libraft::Backup> backup = co_await local.back_up(id, reason);
+  Expected<libraft::Backup> backup = co_await local.back_up(id);
   const std::optional<StateId> state = backup ? state_in(bytes_of(*backup)) : std::nullopt;
-  fleet.stage.trace(fmt::format("backup of {} on host {}: {}", id, host.id().value, backup ? "done" : reason));
+  fleet.stage.trace(fmt::format("backup of {} on host {}: {}", id, host.id().value, reason_or_done(backup)));
   for (const StoredReplica& replica : state ? fleet.replicas(host.id()) : std::vector<StoredReplica>()) {
     if (replica.set_aside_as != id) continue;
     ++fleet.stage.marks["placed_replica_saved"];
@@ -80,8 +89,8 @@ task::Task<task::Done> save_replica(Fleet& fleet, SimulatedHost& host, hosting::
     if (item && item->record.step == hosting::SetAsideRecord::Step::stopped)
       fleet.discarded_in_place.emplace(host.id(), item->record.group, item->record.occupant);
   });
-  const Outcome failure = co_await local.discard(id, hosting::LocalGroups::Discard::forced);
-  if (!failure) ++fleet.stage.marks["placed_replica_discarded"];
+  const Expected<> done = co_await local.discard(id, hosting::LocalGroups::Discard::forced);
+  if (done) ++fleet.stage.marks["placed_replica_discarded"];
   co_return task::Done();
 }
 
@@ -111,14 +120,13 @@ task::Task<task::Done> discard_replica(Fleet& fleet, SimulatedHost& host, hostin
     fleet.destroy_data([&] { fleet.discarded.insert(fleet.given_up.begin(), fleet.given_up.end()); });
     fleet.discarded = before;
   }
-  const Outcome failure = co_await hosting::discard_unless_last(cluster, replica.id);
+  const Expected<> done = co_await hosting::discard_unless_last(cluster, replica.id);
   fleet.given_up.erase({host.id(), replica.id});
-  fleet.stage.trace(
-      fmt::format("discard of {} on host {}: {}", replica.id, host.id().value, failure ? failure->reason : "done"));
-  ++fleet.stage.marks[failure   ? "placed_discard_refused"
+  fleet.stage.trace(fmt::format("discard of {} on host {}: {}", replica.id, host.id().value, reason_or_done(done)));
+  ++fleet.stage.marks[!done     ? "placed_discard_refused"
                       : is_safe ? "placed_redundant_discarded"
                                 : "placed_replica_discarded"];
-  if (failure) co_return task::Done();
+  if (!done) co_return task::Done();
   fleet.site.ledger.check_kept(fleet.replicas());
   if (!was_served && !is_served() && was_wanted && wanted.contains(replica.group)) {
     fleet.stage.fail("iM17", fmt::format("host {} has discarded {}, the last copy of group {}", host.id().value,
@@ -132,11 +140,12 @@ task::Task<task::Done> discard_replica(Fleet& fleet, SimulatedHost& host, hostin
 void Operator::ask(SimulatedHost& host, placement::Operation operation) {
   if (host.cluster() == nullptr) return;
   fleet_.stage.trace(fmt::format("{} on host {}", name_of(operation), host.id().value));
-  host.cluster()->placer().run(std::move(operation), kCallTimeout, [](const Outcome& /*failure*/) {});
+  host.cluster()->placer().run(std::move(operation), kCallTimeout, [](const Expected<>& /*done*/) {});
 }
 
 void Operator::create(SimulatedHost& host, GroupId group) {
   wanted.insert(group);
+  if (host.cluster() != nullptr) fleet_.site.watch(group).on_creation(known_to(host));
   ask(host, placement::Create{{group}, factor_of(group)});
 }
 
@@ -184,7 +193,7 @@ void Operator::tune_something() {
     fleet_.site.ledger.expect_deletion(group);
     fleet_.expect_histories(group);
     for (SimulatedHost& each : fleet_.hosts) {
-      if (each.local() != nullptr) each.call(each.local()->remove({group}), [](const Outcome& /*failure*/) {});
+      if (each.local() != nullptr) each.call(each.local()->remove({group}), [](const Expected<>& /*done*/) {});
     }
   } else {
     ask(host, placement::Cancel{});
@@ -201,13 +210,13 @@ bool Operator::complete(const placement::Operation& operation, NodeId except) {
       fleet_.run_for(10ms);
       continue;
     }
-    const auto result = std::make_shared<std::optional<Outcome>>();
-    host.cluster()->placer().run(operation, 2s, [result](Outcome outcome) { *result = std::move(outcome); });
+    const auto result = std::make_shared<std::optional<Expected<>>>();
+    host.cluster()->placer().run(operation, 2s, [result](Expected<> outcome) { *result = std::move(outcome); });
     fleet_.run_until([&] { return result->has_value(); }, 5s);
-    const Outcome failure = result->value_or(Failure());
-    reason = failure ? failure->reason : "done";
+    const Expected<> done = result->value_or(failed({}));
+    reason = reason_or_done(done);
     stage.trace(fmt::format("{} on host {}: {}", name_of(operation), host.id().value, reason));
-    if (!failure || failure->error == errc::invalid_argument) return !failure;
+    if (done || done.error().error == errc::invalid_argument) return done.has_value();
     between_attempts();
   }
   stage.fail("iM5", fmt::format("{} does not end: {}", name_of(operation), reason));
@@ -227,7 +236,7 @@ void Operator::back_up(SimulatedHost& host, GroupId group) {
   });
 }
 
-void Operator::restore(SimulatedHost& host, GroupId group, const std::function<void(const Outcome&)>& done) {
+void Operator::restore(SimulatedHost& host, GroupId group, const std::function<void(const Expected<>&)>& done) {
   if (host.cluster() == nullptr || !backups.contains(group)) return;
   Stage& stage = fleet_.stage;
   stage.strike("operator.restore", host.id());
@@ -239,10 +248,10 @@ void Operator::restore(SimulatedHost& host, GroupId group, const std::function<v
   const auto restoring = std::make_shared<Restoring>(stage, fleet_.site.ledger.add(std::move(own)));
   restoring->files.put("/backup", backups.at(group));
   host.call(restore_from(*host.cluster(), restoring, {is_drill ? 1 : factor_of(group), 3 * kCallTimeout, {group}}),
-            [&stage, group, done](const Outcome& failure) {
-              stage.trace(fmt::format("restore of group {}: {}", group.value, failure ? failure->reason : "done"));
-              if (!failure) ++stage.marks["placed_group_restored"];
-              if (done) done(failure);
+            [&stage, group, done](const Expected<>& restored) {
+              stage.trace(fmt::format("restore of group {}: {}", group.value, reason_or_done(restored)));
+              if (restored) ++stage.marks["placed_group_restored"];
+              if (done) done(restored);
             });
 }
 

@@ -38,7 +38,7 @@ class LIBRAFT_EXPORT Operator {
   /// Keeps the backup in `backups`.
   void back_up(SimulatedHost& host, GroupId group);
   /// Restores the group from `backups` into the cluster of this host.
-  void restore(SimulatedHost& host, GroupId group, const std::function<void(const hosting::Outcome&)>& done);
+  void restore(SimulatedHost& host, GroupId group, const std::function<void(const Expected<>&)>& done);
   /// Saves a replica that the host has set aside, checks the backup (iM9), and may then discard the replica.
   void save(SimulatedHost& host, const std::string& id, bool discards);
   /// Discards a replica that is set aside, unless the host refuses.

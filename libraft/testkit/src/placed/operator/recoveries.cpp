@@ -12,7 +12,6 @@
 namespace libraft::testkit::placed {
 namespace {
 
-using hosting::Planned;
 using routing::kPlacementGroup;
 
 /// Leaves out those in a folder that is not mounted.
@@ -76,8 +75,8 @@ class Recoveries::Attempt {
 void Recoveries::begin(SimulatedHost& host, Call call) {
   if (host.cluster() == nullptr) return;
   fleet_.stage.strike("operator.recover", host.id());
-  auto report = [&stage = fleet_.stage, done = call.done](const Planned& planned) {
-    stage.trace("the recovery ends: " + (planned.failure ? planned.failure->reason : "done"));
+  auto report = [&stage = fleet_.stage, done = call.done](const Expected<RecoveryPlan>& planned) {
+    stage.trace("the recovery ends: " + reason_or_done(planned));
     if (done) done(planned);
   };
   host.call(run(host, *host.cluster(), std::move(call)), std::move(report));
@@ -92,29 +91,29 @@ void Recoveries::on_disk_struck(NodeId victim) {
   fleet_.stage.waivers.insert(Waiver::placement_lost);
 }
 
-task::Task<Planned> Recoveries::run(SimulatedHost& host, hosting::HostCluster& cluster, Call call) {
+task::Task<Expected<RecoveryPlan>> Recoveries::run(SimulatedHost& host, hosting::HostCluster& cluster, Call call) {
   Stage& stage = fleet_.stage;
   const NodeId only_survivor = call.is_on_own_host ? host.id() : NodeId{};
   const Leaderships before = leaderships();
   const std::vector<StoredReplica> stored = call.is_on_own_host ? std::vector<StoredReplica>() : fleet_.replicas();
   Replacement replacement{stage.now(), {}};
-  Planned planned = co_await hosting::plan_recovery(cluster, call.options, only_survivor);
-  if (planned.failure) co_return planned;
-  judge(planned.plan, before);
-  for (const GroupRecovery& each : planned.plan.groups) {
+  Expected<RecoveryPlan> planned = co_await hosting::plan_recovery(cluster, call.options, only_survivor);
+  if (!planned) co_return planned;
+  judge(*planned, before);
+  for (const GroupRecovery& each : planned->groups) {
     stage.trace(fmt::format("plan of host {} for group {}: host {}. {}", host.id().value, each.group.value,
                             each.survivor.value, each.reason));
     if (each.survivor == NodeId{}) continue;
-    judge_survivor(planned.plan, each, stored);
+    judge_survivor(*planned, each, stored);
     replacement.survivors[each.group] = each.survivor;
   }
   std::optional<Attempt> attempt;
   if (!replacement.survivors.empty())
-    attempt.emplace(*this, call.is_on_own_host ? std::vector{host.id()} : planned.plan.answering, replacement);
+    attempt.emplace(*this, call.is_on_own_host ? std::vector{host.id()} : planned->answering, replacement);
   co_await task::pause_for(call.pause);
-  if (call.on_plan) call.on_plan(planned.plan);
-  planned = co_await hosting::recover(cluster, planned.plan, only_survivor, call.timeout);
-  if (attempt && !planned.failure) attempt->on_success(planned.plan, host.placement());
+  if (call.on_plan) call.on_plan(*planned);
+  planned = co_await hosting::recover(cluster, *planned, only_survivor, call.timeout);
+  if (attempt && planned) attempt->on_success(*planned, host.placement());
   co_return planned;
 }
 

@@ -29,7 +29,7 @@ class LIBRAFT_EXPORT Recoveries {
     /// Gets the plan just before its execution. May be empty.
     std::function<void(const RecoveryPlan&)> on_plan = {};
     /// Is not called after a crash of the host. May be empty.
-    std::function<void(const hosting::Planned&)> done = {};
+    std::function<void(const Expected<RecoveryPlan>&)> done = {};
   };
 
   explicit Recoveries(Fleet& fleet) : fleet_(fleet) {}
@@ -48,7 +48,7 @@ class LIBRAFT_EXPORT Recoveries {
   using Leaderships = std::map<std::pair<NodeId, GroupId>, std::pair<std::uint64_t, Term>>;
   class Attempt;
 
-  [[nodiscard]] task::Task<hosting::Planned> run(SimulatedHost& host, hosting::HostCluster& cluster, Call call);
+  [[nodiscard]] task::Task<Expected<RecoveryPlan>> run(SimulatedHost& host, hosting::HostCluster& cluster, Call call);
   [[nodiscard]] Leaderships leaderships();
   void judge(const RecoveryPlan& plan, const Leaderships& before);
   void judge_survivor(const RecoveryPlan& plan, const GroupRecovery& choice, const std::vector<StoredReplica>& before);

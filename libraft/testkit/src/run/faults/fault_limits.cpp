@@ -7,12 +7,6 @@
 #include <vector>
 
 namespace libraft::testkit {
-namespace {
-
-/// From this cluster version on, nodes greet each other and supply entries.
-constexpr std::uint32_t kRepairVersion = 4;
-
-}  // namespace
 
 const DiskShadow& FaultLimits::shadow_of(NodeId id) const {
   static const DiskShadow kUnformatted;
@@ -137,21 +131,16 @@ bool FaultLimits::can_corrupt(NodeId id, std::span<const Corruption> corruptions
   return can_piece_together(id, after);
 }
 
-bool FaultLimits::has_aligned_log(NodeId id) const {
-  const LogId last = shadow_of(id).log.last();
-  return storages_.survives_garbled_sectors && last != LogId{} &&
-         ledger_.history.configuration_of(last).value.versions.cluster >= kAlignedWritesClusterVersion;
-}
-
-bool FaultLimits::is_unharmed(NodeId id) const {
+bool FaultLimits::must_survive_garbling(NodeId id) const {
   const DiskShadow& disk = shadow_of(id);
-  return disk.harm == DiskShadow::Harm::none && !disk.is_old_copy && !disk.is_deleted && !failing_syncs_.contains(id);
+  return storages_.survives_garbled_sectors && disk.harm == DiskShadow::Harm::none && !disk.is_old_copy &&
+         !disk.is_deleted && !failing_syncs_.contains(id);
 }
 
 bool FaultLimits::can_piece_together(NodeId id, const DiskSurvey& after) const {
   const LogHistory& history = ledger_.history;
   const auto& [members_at, members] = history.committed_configuration();
-  if (!are_members_settled() || members.versions.cluster < kRepairVersion) return false;
+  if (!are_members_settled() || members_at == LogId{}) return false;
   std::map<NodeId, DiskSurvey> surveys;
   LogIndex covered;
   for (const Peer& voter : members.voters) {
@@ -218,9 +207,9 @@ bool FaultLimits::can_change_to(const Membership& goal) const {
 
 std::optional<Backup> FaultLimits::back_up(NodeId id) const {
   const DiskShadow& disk = shadow_of(id);
-  const auto& [members_at, members] = ledger_.history.committed_configuration();
+  const LogId members_at = ledger_.history.committed_configuration().at;
   if (disk.harm != DiskShadow::Harm::none || is_impaired(id)) return std::nullopt;
-  if (members.versions.cluster < kRepairVersion || !disk.log.covers(members_at)) return std::nullopt;
+  if (members_at == LogId{} || !disk.log.covers(members_at)) return std::nullopt;
   return Backup{cluster_.simulation().disk(id)->image(), memo_of(id), disk.incarnation, members_at};
 }
 

@@ -57,10 +57,9 @@ class FaultLimits final : public Watcher {
 
   /// Returns whether the cluster must recover by itself from this damage.
   [[nodiscard]] bool can_corrupt(NodeId id, std::span<const Corruption> corruptions) const;
-  /// Returns whether the storage has acknowledged a write at a cluster version that aligns its writes.
-  [[nodiscard]] bool has_aligned_log(NodeId id) const;
-  /// Returns whether no fault has damaged or replaced the data since the node last found them intact.
-  [[nodiscard]] bool is_unharmed(NodeId id) const;
+  /// Returns whether the storage promises it, and no fault has damaged or replaced the data since the node last found
+  /// them intact.
+  [[nodiscard]] bool must_survive_garbling(NodeId id) const;
   /// `is_told`: the node will have NodeOptions::cluster_exists.
   [[nodiscard]] bool can_lose_disk(NodeId id, bool is_told) const;
   [[nodiscard]] bool can_swap_disk(NodeId id) const;

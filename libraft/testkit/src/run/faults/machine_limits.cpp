@@ -31,10 +31,8 @@ bool MachineLimits::can_corrupt(NodeId id, std::span<const Corruption> corruptio
   });
 }
 
-/// One group aligns a shared log for all.
 bool MachineLimits::must_survive_garbling(NodeId id) const {
-  return holds_for_all(id, [id](const Tenant& tenant) { return tenant.limits->is_unharmed(id); }) &&
-         !holds_for_all(id, [id](const Tenant& tenant) { return !tenant.limits->has_aligned_log(id); });
+  return holds_for_all(id, [id](const Tenant& tenant) { return tenant.limits->must_survive_garbling(id); });
 }
 
 bool MachineLimits::can_lose_disk(NodeId id, bool is_told) const {

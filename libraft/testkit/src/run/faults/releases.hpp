@@ -13,16 +13,13 @@
 
 namespace libraft::testkit {
 
-/// Lets most runs found their cluster as start_node() and start_host() do, and the others as a plain RaftNode does.
-void draw_founding(Settings& settings);
-
 /// A release takes effect at the next start of its node.
 class Releases {
  public:
   /// Without the fault `upgrade`, all nodes get the newest release. With it, each draws its own.
   Releases(Cluster& cluster, const Settings& settings, std::uint32_t state_machine_version);
 
-  /// Installs a release that `draw` decides. It is usually the newest one, but may be too old for the cluster.
+  /// Installs a release that `draw` decides. It may be the previous one, and too old for the cluster.
   void install_any(NodeId id, std::uint64_t draw);
   /// Installs the newest release, without a hold. Returns false if the node has it already.
   bool upgrade(NodeId id);
@@ -31,16 +28,14 @@ class Releases {
   [[nodiscard]] bool is_too_old(NodeId id) const;
   /// Returns true if the node has ever had a release that could be too old.
   [[nodiscard]] bool was_old(NodeId id) const { return was_old_.contains(id); }
-  /// The versions of a cluster in which all nodes have the newest release.
-  [[nodiscard]] Versions newest() const { return {kNewestClusterVersion, newest_.state_machine_version}; }
+  /// The versions of a cluster in which all nodes have the newest release. A storage of the user may declare less.
+  [[nodiscard]] Versions newest() const;
 
  private:
   void install(NodeId id, const Release& release);
 
   Cluster& cluster_;
   const Release newest_;
-  const bool is_on_hosts_;
-  const bool stamps_commands_;
   std::map<NodeId, Release> installed_;
   std::set<NodeId> was_old_;
 };

@@ -67,7 +67,6 @@ Settings guest_settings(const Settings& first, GroupId group) {
     adjust(id, node);
     node.sleep_interval = sleep;
     node.preferred_leader = preferred;
-    node.reports_no_leader = true;
   };
   return settings;
 }

@@ -37,8 +37,7 @@ LastCopy::LastCopy(Cluster& cluster, Clients& clients, const Ledger& ledger, con
 
 bool LastCopy::is_possible() const {
   const Configuration& members = ledger_.history.committed_configuration().value;
-  return cluster_.can_salvage() && storages_.find && members.versions.cluster >= kNotesClusterVersion &&
-         members.voters.size() >= 3;
+  return cluster_.can_salvage() && storages_.find && members.voters.size() >= 3;
 }
 
 void LastCopy::run() {

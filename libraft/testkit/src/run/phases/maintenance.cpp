@@ -49,7 +49,7 @@ Maintenance::~Maintenance() {
 }
 
 bool Maintenance::is_possible() const {
-  return committed().versions.cluster == kNewestClusterVersion && committed().voters.size() >= 3;
+  return committed().voters.size() >= 3;
 }
 
 void Maintenance::run() {

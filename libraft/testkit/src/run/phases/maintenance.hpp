@@ -42,7 +42,7 @@ class Maintenance final : public Watcher {
   Maintenance(const Maintenance&) = delete;
   Maintenance& operator=(const Maintenance&) = delete;
 
-  /// Returns false unless the cluster has the newest version, and can spare a voter.
+  /// Returns false unless the cluster can spare a voter.
   [[nodiscard]] bool is_possible() const;
   /// Leaves nodes down and links cut, so heal the cluster afterwards.
   void run();

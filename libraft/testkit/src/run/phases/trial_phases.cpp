@@ -3,6 +3,7 @@
 
 #include "checks/text.hpp"
 #include "core/members.hpp"
+#include "run/faults/old_data.hpp"
 #include "run/phases/diverging.hpp"
 #include "run/phases/last_copy.hpp"
 #include "run/phases/maintenance.hpp"
@@ -48,6 +49,9 @@ void Trial::go_through_phases() {
 }
 
 void Trial::begin() {
+  if (settings_.faults.contains(Fault::old_data)) {
+    write_old_data(service_, cluster_, clients_, checks_, stream(settings_.seed, Purpose::old_data));
+  }
   for (const NodeId id : cluster_.ids()) cluster_.start(id);
   if (guests_) guests_->begin();
   clients_.begin();
@@ -109,6 +113,7 @@ void Trial::recover_core() {
   const TimePoint begun = agenda_.now();
   liveness.begin({core.begin(), core.end()}, timeout);
   if (!await_election()) return;
+  if (!await([&] { return liveness.judge_floor(transfer_time(core)); })) return;
   // Requests from before the recovery may still have to time out.
   const Duration patience = std::max(settings_.clients.patience, settings_.clients.timeout);
   clients_.forget_progress();
@@ -234,10 +239,7 @@ void Trial::heal_all() {
   const Duration transfer = 2 * transfer_time(all);
   if (!await([&] { return liveness.judge_members(transfer); })) return;
   if (!await([&] { return liveness.judge_removed(); })) return;
-  // A storage of the user may hold the versions back.
-  const bool is_held = !cluster_.simulation().status(ids.front()).version_hold.empty();
-  if (is_held) cluster_.waive(Waiver::versions_held);
-  if (!is_held && !await([&] { return liveness.judge_versions(releases_.newest(), transfer); })) return;
+  if (!await([&] { return liveness.judge_versions(releases_.newest(), transfer); })) return;
   if (!liveness.judge_elections()) return take_verdict();
   if (!await_priority()) return;
   liveness.begin(ids, timeout_max());
@@ -367,8 +369,7 @@ void Trial::leave_last_copy() {
 }
 
 void Trial::relocate() {
-  const Configuration& members = checks_.ledger().history.committed_configuration().value;
-  if (!settings_.faults.contains(Fault::address) || members.versions.cluster < kNotesClusterVersion) return;
+  if (!settings_.faults.contains(Fault::address)) return;
   const std::set<NodeId> all(cluster_.ids().begin(), cluster_.ids().end());
   const Duration patience = std::max(settings_.clients.patience, settings_.clients.timeout);
   const auto limit = [&] { return 40 * timeout_max() + 2 * patience + 2 * transfer_time(all); };
@@ -442,7 +443,6 @@ void Trial::refound() {
   if (!settings_.faults.contains(Fault::wiped_founders) || !cluster_.can_salvage()) return;
   if (relocations_ != 0) return;  // the founders may no longer have their original options
   const Ledger& ledger = checks_.ledger();
-  if (ledger.history.committed_configuration().value.versions.cluster != kNewestClusterVersion) return;
   // A new disk gets the whole log, one message at a time at worst.
   const auto entries = static_cast<Duration::rep>(ledger.history.committed().value);
   const Duration transfer =
@@ -455,7 +455,7 @@ void Trial::refound() {
 
 void Trial::diverge() {
   const Configuration& members = checks_.ledger().history.committed_configuration().value;
-  if (!settings_.faults.contains(Fault::divergence) || members.versions.cluster < kComparisonsClusterVersion) return;
+  if (!settings_.faults.contains(Fault::divergence)) return;
   const Duration transfer = transfer_time({cluster_.ids().begin(), cluster_.ids().end()});
   Diverging diverging(service_, cluster_, members, settings_, {timeout_max(), transfer});
   if (!diverging.is_possible()) return;
@@ -504,9 +504,9 @@ Duration Trial::transfer_time(const std::set<NodeId>& nodes) const {
   const CoreOptions& core = settings_.simulation.core;
   const std::uint64_t messages = (last - std::min(last, least)) / core.append_entries_max + 1;
   constexpr std::size_t kStateBytes = 64u << 10;
-  const std::uint64_t chunks = kStateBytes / core.snapshot_chunk_bytes + 1;
+  const std::uint64_t chunks = kStateBytes / settings_.limits.snapshot_chunk_bytes + 1;
   const auto trips = static_cast<Duration::rep>(messages + chunks);
-  const auto batches = static_cast<Duration::rep>(unapplied / core.apply_entries_max + 1);
+  const auto batches = static_cast<Duration::rep>(unapplied / settings_.limits.apply_entries_max + 1);
   constexpr Duration kSlowestState = std::chrono::seconds(kStateBytes / kSnapshotBytesPerSecondMin);
   return kSlowestState + trips * latency_of(settings_) + batches * 4 * settings_.simulation.work_delay_max;
 }

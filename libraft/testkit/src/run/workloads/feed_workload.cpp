@@ -96,9 +96,10 @@ void FeedWorkload::on_read(NodeId id, std::error_code error, const CommandBatch&
     reader.next = std::max(reader.next, next(status.applied));
   }
   if (error || batch.next == reader.next) return;
-  // Only the snapshots from cluster version 7 on have the history.
-  const bool is_stored = status.versions.cluster >= protocol::kSessionMaintenanceClusterVersion &&
-                         status.configuration_at.index < batch.next;
+  // A snapshot of old entries has their format, which may lack the history.
+  const bool is_stored =
+      !run_.settings.faults.contains(Fault::old_data) ||
+      (status.versions.cluster >= kOldestClusterVersion && status.configuration_at.index < batch.next);
   // A batch from before an excuse proves nothing, and neither does one from entries whose removal has begun.
   const bool is_excused = batch.next <= reader.excused_upto;
   reader.is_held = reader.is_held || (held_bytes_ != 0 && is_stored && !is_excused);

@@ -70,16 +70,17 @@ void OptionsWorkload::on_stepped(NodeId id, const Core& core) {
   const auto known = nodes_.find(id);
   if (known == nodes_.end() || !run_.cluster.is_up(id)) return;
   const core::State& state = core::state_of(core);
+  const CoreOptions& options = state.options;
   const core::Timers& timers = state.timers;
   const auto exceeds = [&](TimePoint deadline, Duration max) {
     return deadline != kNever && deadline - timers.now > max;
   };
   // A candidate may outwait another one for three timeouts.
-  const bool is_late = exceeds(timers.election, 3 * state.options.election_timeout) ||
-                       exceeds(timers.quorum, state.options.election_timeout) ||
-                       exceeds(timers.heartbeat, state.options.heartbeat_interval);
+  const bool is_late = exceeds(timers.election, 3 * options.election_timeout) ||
+                       exceeds(timers.quorum, options.election_timeout) ||
+                       exceeds(timers.heartbeat, options.heartbeat_interval);
   // A node that fails or stops gives its core no more input.
-  if ((state.options == known->second.expected.core && !is_late) || simulation().status(id).state != NodeState::running)
+  if ((options == known->second.expected.core && !is_late) || simulation().status(id).state != NodeState::running)
     return;
   if (is_late) return run_.find("iO2", fmt::format("a timer of node {} outlasts its options", id.value));
   run_.find("iO1", fmt::format("the core of node {} has other options than the node has accepted", id.value));

@@ -56,7 +56,6 @@ bool OrderWorkload::renew_client() {
   first_command_.reset();
   node_ = any_node();
   if (!run_.cluster.is_up(node_)) return false;
-  if (simulation().status(node_).versions.cluster < kOrderClusterVersion && random_.chance(800000)) return false;
   life_ = run_.cluster.lives(node_);
   client_.emplace(node_of(simulation(), node_).sequencer(run_.settings.clients.timeout),
                   std::bind_front(run_.find, "iU9"));

@@ -58,11 +58,7 @@ void SessionMisuse::send(const Operation& operation, LogIndex index) {
     options.since = {index.value + (std::uint64_t{1} << 60)};
     return simulation.submit(node, operation.command, std::move(options), ignore);
   }
-  // A snapshot of an older version has the reply without the digest of its command.
-  const Status status = simulation.status(operation.at);
-  const bool has_digest =
-      status.versions.cluster >= protocol::kSessionMaintenanceClusterVersion && status.configuration_at.index < index;
-  if (!has_digest || forgets_expired_) return;
+  if (forgets_expired_) return;
   simulation.submit(node, Bytes(std::string(operation.command.view()) + '!'), std::move(options),
                     [this, id = operation.id](std::error_code error, const Applied&) {
                       if (!error)

@@ -2,8 +2,8 @@
 
 #include "core/queries.hpp"
 #include "core/quorum.hpp"
-#include "protocol/agreement/profiles.hpp"
 #include "protocol/envelope.hpp"
+#include "run/faults/old_data.hpp"
 #include "simulation/node_access.hpp"
 
 #include <fmt/format.h>
@@ -71,13 +71,10 @@ void TimeWorkload::set_clock(NodeId node) {
 }
 
 std::vector<NodeId> TimeWorkload::turn_stamps_on() {
-  std::vector<NodeId> left;
-  for (const NodeId id : run_.cluster.ids()) {
-    if (run_.cluster.is_up(id) && simulation().status(id).versions.cluster >= kCommandTimeClusterVersion)
-      has_option_ = true;
-    if (!clocks_[id].stamps) left.push_back(id);
-  }
-  return has_option_ ? left : std::vector<NodeId>();
+  has_option_ = true;
+  std::vector<NodeId> left = run_.cluster.ids();
+  std::erase_if(left, [this](NodeId id) { return clocks_[id].stamps; });
+  return left;
 }
 
 void TimeWorkload::on_started(NodeId node, std::uint64_t) {
@@ -137,16 +134,12 @@ void TimeWorkload::judge_stamp(NodeId leader, WallTime stamp, const Configuratio
   constexpr std::chrono::milliseconds kReadingError{50};  // of read_clocks()
   read_clocks();
   const Micros distance = distance_of(stamp);
-  if (members.versions.cluster < protocol::kProfilesClusterVersion) {
-    unchecked_ = std::max(unchecked_, distance);
-    return;
-  }
   const auto complain = [&](Micros by, const char* side) {
     run_.find("iU11", fmt::format("node {} stamps a time that is {} ms {} the clocks of a majority", leader.value,
                                   by / std::chrono::milliseconds(1), side));
   };
   // The time never goes back, so each clock counts with the most that it has ever been ahead.
-  Micros ceiling = unchecked_;
+  Micros ceiling = Micros::min();
   const auto highest = [this](const Peer& voter) { return clocks_[voter.id].highest; };
   for (const auto& [at, earlier] : configurations_)
     ceiling = std::max(ceiling, core::quorum_value(earlier, Micros::min(), highest));
@@ -165,7 +158,8 @@ void TimeWorkload::judge_stamp(NodeId leader, WallTime stamp, const Configuratio
 void TimeWorkload::on_batch(NodeId node, const ApplyBatch& batch) {
   for (const AppliedCommand& each : batch) {
     applied_ = std::max(applied_, each.time());
-    if (each.time() == WallTime{} && timed_after_ && each.id().index > *timed_after_)
+    const bool is_old = run_.settings.faults.contains(Fault::old_data) && each.id().term == kOldTerm;
+    if (each.time() == WallTime{} && !is_old && timed_after_ && each.id().index > *timed_after_)
       run_.find("iU7", fmt::format("node {} applies entry {} without a time", node.value, each.id().index.value));
   }
 }

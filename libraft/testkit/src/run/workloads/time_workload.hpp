@@ -25,7 +25,7 @@ class TimeWorkload final : public Workload {
   void adjust(NodeOptions& options) const override { options.stamps_commands = has_option_; }
   void begin() override;
   void stop() override;
-  /// Gives the option to all later starts, if the cluster version allows it. Returns the nodes that need a restart.
+  /// Gives the option to all later starts. Returns the nodes that need a restart.
   [[nodiscard]] std::vector<NodeId> turn_stamps_on();
   /// From `from` on, the cluster is healed, so the stamps must keep up with the clocks. kNever ends that.
   void demand_pace(TimePoint from);
@@ -63,7 +63,6 @@ class TimeWorkload final : public Workload {
   WallTime applied_;  // the latest time of any command
 
   std::map<LogId, Configuration> configurations_;  // that leaders have had
-  Micros unchecked_ = Micros::min();               // the highest stamp of a cluster version that compares no clocks
   Micros gained_{};                                // by all monotonic clocks, through drift and jumps
   Micros strayed_{};                               // the same in both directions, since the faults have ended
   Term term_;
