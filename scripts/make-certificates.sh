@@ -103,7 +103,9 @@ for argument in "$@"; do
   if [ "$mode" = read-only ]; then
     subject=/OU=read-only$subject holder="$name, read-only" extensions=("extendedKeyUsage=clientAuth")
   fi
-  printf '%s\n' "${extensions[@]}" "basicConstraints=CA:FALSE" >"$work/extensions"
+  # Strict clients need the identifiers of the keys, which OpenSSL 4 does not add by itself.
+  printf '%s\n' "${extensions[@]}" "basicConstraints=CA:FALSE" "subjectKeyIdentifier=hash" \
+    "authorityKeyIdentifier=keyid" >"$work/extensions"
   # Both files are complete before they replace others that a node may use.
   new_key "$work/key"
   quietly openssl req -new -key "$work/key" -subj "$subject" -out "$work/request"

@@ -95,6 +95,13 @@ def error_of(answer):
     return answer[0], json.loads(answer[1]).get("error")
 
 
+@pytest.mark.parametrize("mode", [(), ("--administrator",), ("--read-only",)], ids=["node", "administrator", "read-only"])
+def test_made_certificates_pass_a_strict_client(shell, mode):
+    """The stage newest-libraries runs this with OpenSSL 4, which adds no identifiers of keys by itself."""
+    shell.script("make-certificates.sh", *mode, "made", "n1=127.0.0.1")
+    shell.run("openssl", "verify", "-x509_strict", "-CAfile", "made/ca.pem", "made/n1.pem")
+
+
 def test_no_port_takes_a_renewed_certificate_that_peers_would_refuse(cluster, shell):
     site = Site(cluster, shell, 1)
     [node] = site.nodes
