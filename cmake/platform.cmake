@@ -16,6 +16,17 @@ else()
   set(LIBRAFT_ORIGIN $ORIGIN)
 endif()
 
+# A GCC that is newer than the system's has its own libstdc++, without which its programs do not start. LIBRAFT_RUNTIME is
+# that folder, or empty. A parent project decides itself how its programs find it.
+set(LIBRAFT_RUNTIME "")
+if(PROJECT_IS_TOP_LEVEL AND LINUX AND NOT CMAKE_CROSSCOMPILING AND "stdc++" IN_LIST CMAKE_CXX_IMPLICIT_LINK_LIBRARIES)
+  find_path(runtime libstdc++.so.6 PATHS ${CMAKE_CXX_IMPLICIT_LINK_DIRECTORIES} NO_DEFAULT_PATH NO_CACHE)
+  if(runtime AND NOT runtime MATCHES "^(/usr)?/lib(64)?(/[^/]+-linux-[^/]+)?/?$")
+    set(LIBRAFT_RUNTIME ${runtime})
+    list(APPEND CMAKE_BUILD_RPATH ${runtime})
+  endif()
+endif()
+
 # These apply to libraft's own targets only.
 if(WIN32)
   add_compile_definitions(NOMINMAX WIN32_LEAN_AND_MEAN _CRT_SECURE_NO_WARNINGS)
@@ -33,6 +44,7 @@ endif()
 # environment variables become UTF-8.
 function(libraft_program name)
   set_target_properties(${name} PROPERTIES INSTALL_RPATH ${LIBRAFT_ORIGIN}/../${CMAKE_INSTALL_LIBDIR})
+  set_property(TARGET ${name} APPEND PROPERTY INSTALL_RPATH ${LIBRAFT_RUNTIME})
   set(manifest ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/utf8.manifest)
   if(MSVC)
     target_sources(${name} PRIVATE ${manifest})

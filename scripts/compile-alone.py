@@ -29,7 +29,7 @@ COSTS = {"asio": 5, "CLI": 40, "filesystem": 5, "fmt": 10, "httplib.h": 20}
 PRECOMPILING_COST = 8
 DIRECTIVE = re.compile(r'^#\s*(if|endif|include [<"](.*?)[>"])', re.MULTILINE)
 INCLUDED = re.compile(r"^\.+ (.*)\n", re.MULTILINE)  # what the compiler prints for -H
-# <cmath> of libstdc++ also has a variable with the name of this macro. clang 14 then drops the macro from the chain,
+# <cmath> of libstdc++ also has a variable with the name of this macro. clang then drops the macro from the chain,
 # unless the same precompiled header defines it again.
 KEPT_MACRO = "#ifdef __N\n#undef __N\n#define __N(text) (text)\n#endif\n"
 

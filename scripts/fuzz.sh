@@ -55,7 +55,7 @@ done
 
 build_fuzzers() {
   local log=$project_root/build/fuzz-build.log options=()
-  need_programs cmake ninja clang++
+  bash "$project_root/scripts/setup.sh" --sanitizers || exit
   mkdir -p "$project_root/build"
   ! command -v ccache >/dev/null || options=(-DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
   (cd "$project_root" && cmake --preset fuzz "${options[@]}") >"$log" 2>&1 || { tail -n 30 "$log" >&2 && die "cmake failed"; }

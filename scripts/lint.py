@@ -194,12 +194,13 @@ class Tidy:
 
 
 def windows_flags() -> list[str]:
-    compiler = "x86_64-w64-mingw32-g++-posix"
-    if not shutil.which(compiler):
-        raise CannotRun(f"the program '{compiler}' is missing. Install it with: scripts/setup.sh --cross")
-    library = Path(output_of(compiler, "-print-file-name=include").strip()) / "c++"
-    return ["-xc++", "-std=c++20", "--target=x86_64-w64-mingw32", f"-isystem{library}",
-            f"-isystem{library}/x86_64-w64-mingw32"]
+    """Debian's libstdc++ for Windows lacks C++23, so libc++ stands in for it."""
+    library, system = Path("/usr/lib/llvm-22/include/c++/v1"), Path("/usr/x86_64-w64-mingw32/include")
+    for folder in (library, system):
+        if not folder.is_dir():
+            raise CannotRun(f"the headers in {folder} are missing. Install them with: scripts/setup.sh --lint")
+    return ["-xc++", "-std=c++23", "--target=x86_64-w64-mingw32", "-nostdinc++", f"-isystem{library}",
+            f"-idirafter{system}"]
 
 
 def output_of(*command: str) -> str:

@@ -7,10 +7,13 @@
 #
 # debootstrap installs the base system of the other release in build/other-release/ and the command runs in it by
 # chroot. The system and its build folder are kept, so that the next run is faster. Delete the folder to start afresh.
-# Needs root, 5 GB of disk space and the package debootstrap.
+# It gets a copy of the GCC and the CMake of this system.
+# Needs root, 6 GB of disk space and the package debootstrap.
 set -u
 # shellcheck source=scripts/lib/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
+# shellcheck source=scripts/lib/compilers.sh
+. "$project_root/scripts/lib/compilers.sh"
 # shellcheck source=scripts/lib/debian.sh
 . "$project_root/scripts/lib/debian.sh"
 
@@ -31,6 +34,7 @@ case "$release" in
 esac
 root=$project_root/build/other-release/$other
 install_debian "$other" "$root"
+lend_tools "$root"
 mkdir -p "$root/libraft" "$root/libraft-build"
 cp /etc/resolv.conf /etc/hosts "$root/etc/"
 
@@ -47,7 +51,7 @@ unshare --mount --pid --fork --kill-child bash -c '
   mount --bind "$root/libraft-build" "$root/libraft/build"
   mount -t proc proc "$root/proc"
   mount --rbind /dev "$root/dev"
-  exec chroot "$root" /usr/bin/env -i HOME=/root LANG=C.UTF-8 TERM=dumb PATH=/usr/sbin:/usr/bin:/sbin:/bin \
+  exec chroot "$root" /usr/bin/env -i HOME=/root LANG=C.UTF-8 TERM=dumb PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
     bash -c "cd /libraft && exec \"\$@\"" bash "$@"
 ' bash "$project_root" "$root" "$@" </dev/null &
 namespaces=$!

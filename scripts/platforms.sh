@@ -18,8 +18,8 @@
 set -euo pipefail
 # shellcheck source=scripts/lib/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
-# shellcheck source=scripts/lib/debian.sh
-. "$project_root/scripts/lib/debian.sh"
+# shellcheck source=scripts/lib/compilers.sh
+. "$project_root/scripts/lib/compilers.sh"
 # shellcheck source=scripts/lib/toolchains.sh
 . "$project_root/scripts/lib/toolchains.sh"
 cd "$project_root"
@@ -34,7 +34,7 @@ unset LIBRAFT_FULL_RUN # the longest searches would take days under an emulator
 compile_input() {
   local name=$platforms_folder/headers/$1
   cat >"$name.cpp"
-  ccache "${compiler[@]}" -std=c++20 -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Werror \
+  ccache "${compiler[@]}" -std=c++23 -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Werror \
     -isystem "$package_headers" -Ilibraft/src -Ilibraft/{.,http,readable,admin,testkit}/include \
     -DASIO_STANDALONE -DASIO_NO_DEPRECATED "${@:2}" -c "$name.cpp" -o "$name.o"
 }

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Installs the packages that libraft needs, with apt-get or Homebrew. On other systems it names what is missing.
+# It stops at once unless the PATH has GCC 16 (or clang 22) and CMake 4.4, or newer ones.
 #
 # Usage: scripts/setup.sh [PURPOSE...] [--check]
 #   --library       build the library
@@ -9,32 +10,33 @@
 #   --all-tests     also run these tests, some of them in a browser
 #   --cache         cache the results of the compiler
 #   --docs          build the website
-#   --sanitizers    build with clang and its sanitizers
+#   --sanitizers    build with clang 22 and its sanitizers
 #   --lint          run the linters
 #   --rocksdb       test a state in RocksDB
-#   --old-releases  build earlier releases
 #   --packages      build the Debian packages
 #   --containers    test in a bare Debian system
 #   (no purpose)    all of the above
-#   --cross         compile with g++ 12, and for libc++, 32 bits and Windows; needs apt-get
-#   --platforms     run scripts/platforms.sh, with qemu, Wine and zig; needs apt-get and micromamba
+#   --tools         get GCC and CMake from conda-forge if those on the PATH are too old; needs micromamba and 1 GB.
+#                   The scripts find them in build/tools/bin. To call cmake yourself, put that folder on the PATH
+#   --cross         compile for libc++, 32 bits and Windows; needs apt-get and micromamba
+#   --platforms     run scripts/platforms.sh, with qemu and Wine; needs apt-get and micromamba
+#   --check-tools   only check the versions of the compiler and CMake
 #   --check         install nothing; list what is missing and exit with 1
 #
 # With apt-get, it uses sudo unless it runs as root. When nothing is missing, it ends at once.
 set -euo pipefail
 # shellcheck source=scripts/lib/portable.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib/portable.sh"
-# shellcheck source=scripts/lib/debian.sh
-. "$project_root/scripts/lib/debian.sh"
+# shellcheck source=scripts/lib/compilers.sh
+. "$project_root/scripts/lib/compilers.sh"
 
-cross_packages=(g++-12 g++-arm-linux-gnueabihf g++-mingw-w64-x86-64-posix)
-platform_packages=(llvm g++-aarch64-linux-gnu qemu-user wine wine64)
+tools=$project_root/build/tools
 
 # `packages` are those of Debian. On other systems, the script looks for `programs` and `headers`. After the colon stands
 # their package, as Homebrew calls it.
 # make is for the user's own project, because CMake chooses it by default.
-packages=(g++ cmake make ninja-build libasio-dev libfmt-dev libxxhash-dev libssl-dev)
-programs=(c++:llvm cmake:cmake ninja:ninja)
+packages=(binutils libc6-dev make ninja-build libasio-dev libfmt-dev libxxhash-dev libssl-dev)
+programs=(ninja:ninja)
 headers=(asio.hpp:asio fmt/format.h:fmt xxhash.h:xxhash openssl/ssl.h:openssl)
 
 purposes=''
@@ -46,7 +48,8 @@ add() { # purpose...
     ! is_for "$purpose" || continue
     purposes+=" $purpose "
     case "$purpose" in
-      library | cross) ;;
+      library) ;;
+      tools) packages+=(ca-certificates) ;;
       run)
         packages+=(pkg-config libcpp-httplib-dev rapidjson-dev libcli11-dev curl jq procps python3 ca-certificates)
         programs+=(pkg-config:pkgconf curl:curl jq:jq)
@@ -66,22 +69,27 @@ add() { # purpose...
         ;;
       cache) packages+=(ccache) programs+=(ccache) ;;
       docs) packages+=(doxygen doxygen-awesome-css python3) programs+=(doxygen python3) ;;
-      sanitizers) add all-programs && packages+=(clang lld llvm) programs+=(clang++:llvm) ;;
-      lint) add all-programs && packages+=(clang clang-tidy-22 flake8 mypy) programs+=(clang-tidy:llvm flake8 mypy) ;;
+      sanitizers) add all-programs && packages+=(clang-22 lld-22 llvm-22 libclang-rt-22-dev) programs+=(clang++:llvm) ;;
+      lint) # The sources for Windows are read with its headers and with libc++.
+        add all-programs
+        packages+=(clang-22 clang-tidy-22 libc++-22-dev mingw-w64-x86-64-dev flake8 mypy)
+        programs+=(clang-tidy:llvm flake8 mypy)
+        ;;
       rocksdb) add all-programs && packages+=(librocksdb-dev) ;;
-      old-releases) add all-programs && packages+=(libspdlog-dev) headers+=(spdlog/spdlog.h:spdlog) ;; # for 0.1.0
-      packages) add run && packages+=(dpkg-dev file) ;;
+      packages) add run && packages+=(dpkg-dev file patchelf) ;;
       containers) packages+=(git debootstrap systemd-container iproute2 mount) ;;
-      platforms) add cross test cache ;;
+      cross) add test cache && packages+=(clang-22 libc++-22-dev libc++abi-22-dev) ;;
+      platforms) add cross && packages+=(llvm-22 qemu-user wine wine64) ;;
       *) die "unknown option '--$purpose' (see --help)" ;;
     esac
   done
 }
 
-check_only=false
+check_only=false ends_after_tools=false
 for argument in "$@"; do
   case "$argument" in
     --check) check_only=true ;;
+    --check-tools) ends_after_tools=true ;;
     -h | --help)
       print_usage
       exit 0
@@ -90,7 +98,56 @@ for argument in "$@"; do
     *) die "unknown option '$argument' (see --help)" ;;
   esac
 done
-[ -n "$purposes" ] || add all-tests docs sanitizers rocksdb old-releases packages containers
+[ -n "$purposes" ] || add all-tests docs sanitizers rocksdb packages containers
+
+# compiler_fault: prints why the compiler does not fit. It is only asked for its version, because the headers of the
+# system may still be missing. cmake/compiler.cmake checks the rest.
+compiler_fault() {
+  local compiler version oldest=16
+  read -r -a compiler <<<"${CXX:-c++}"
+  version=$("${compiler[@]}" -dumpversion 2>/dev/null) || { echo "There is no compiler '${compiler[*]}'." && return; }
+  case $("${compiler[@]}" --version) in
+    Apple*) oldest=0 ;; # whose numbers are not those of clang
+    *clang*) oldest=22 ;;
+  esac
+  [ "${version%%.*}" -ge "$oldest" ] || echo "The compiler $(command -v "${compiler[0]}") has the version $version."
+}
+
+cmake_fault() {
+  [[ $(cmake --version 2>/dev/null) =~ ([0-9]+)\.([0-9]+)[.0-9]* ]] || { echo "There is no cmake." && return; }
+  ((BASH_REMATCH[1] * 100 + BASH_REMATCH[2] >= 404)) || echo "$(command -v cmake) has the version ${BASH_REMATCH[0]}."
+}
+
+check_tools() {
+  local faults
+  faults=$(compiler_fault && cmake_fault)
+  [ -z "$faults" ] || die "libraft needs GCC 16 (or clang 22) and CMake 4.4, or newer ones.
+$faults
+Get them from https://gcc.gnu.org and https://cmake.org/download, and put them first on the PATH.
+Or let 'scripts/setup.sh --tools' get them from conda-forge, which needs micromamba (https://mamba.readthedocs.io)."
+}
+
+# Each has its own prefix, because that of CMake has an OpenSSL, which the compiler would prefer to the system's.
+get_tools() {
+  if [ -n "$(compiler_fault)" ]; then
+    [ "$(uname)" = Linux ] || die "--tools has a compiler only for Linux"
+    echo "setup: getting GCC"
+    from_conda_forge create "$tools/gcc" 'gxx>=16'
+    wrap_gcc "$tools/gcc/bin/g++" "$tools/bin"
+  fi
+  if [ -n "$(cmake_fault)" ]; then
+    echo "setup: getting CMake"
+    from_conda_forge create "$tools/cmake" 'cmake>=4.4'
+    mkdir -p "$tools/bin"
+    ln -sf ../cmake/bin/{cmake,cpack,ctest} "$tools/bin/"
+  fi
+}
+
+# A GCC of conda-forge on the PATH would not see the packages that this script installs.
+show_system_to_gcc() {
+  [[ -z ${CXX:-} && $(c++ -print-sysroot 2>/dev/null) == *-conda-*/sysroot ]] || return 0
+  wrap_gcc "$(command -v c++)" "$tools/bin"
+}
 
 install_packages() { # package...
   local installed package missing=()
@@ -113,18 +170,10 @@ install_packages() { # package...
   "${apt[@]}" install -y --no-install-recommends "${missing[@]}" >/dev/null
 }
 
-# Some releases package clang's sanitizers separately, with the version of clang in the name.
-install_sanitizers() {
-  local version
-  [ -z "$(find "$(clang -print-resource-dir)/" -name 'libclang_rt.asan*.a' -print -quit)" ] || return 0
-  version=$(clang -dumpversion)
-  install_packages "libclang-rt-${version%%.*}-dev"
-}
-
 # promtool checks the metrics and the alerts. On Debian 12, it is in the package prometheus, which would also start a
 # server. So only the program is taken from its package.
 get_promtool() {
-  local tools=$project_root/build/tools package=prometheus folder
+  local package=prometheus folder
   ! command -v promtool >/dev/null && [ ! -x "$tools/promtool" ] || return 0
   if [ "$check_only" = true ]; then
     echo "setup: missing: promtool"
@@ -140,26 +189,22 @@ get_promtool() {
   [ -x "$tools/promtool" ] || die "cannot get promtool from the package $package"
 }
 
-# Debian has no zig, and only a compiled cpp-httplib, which does not fit other platforms.
-get_conda_packages() {
-  local prefix=$project_root/build/tools/conda
-  [ ! -x "$prefix/bin/zig" ] || [ ! -e "$prefix/include/httplib.h" ] || return 0
+get_conda_package() { # folder, a file of the package, the package and options
+  [ ! -e "$tools/$1/$2" ] || return 0
   if [ "$check_only" = true ]; then
-    echo "setup: missing: zig and cpp-httplib in $prefix"
+    echo "setup: missing: $3 in $tools/$1"
     exit 1
   fi
-  command -v micromamba >/dev/null || die "needs micromamba, to get zig and cpp-httplib from conda-forge"
-  echo "setup: getting zig and cpp-httplib"
-  micromamba create --yes --quiet --prefix "$prefix" --channel conda-forge zig=0.15 cpp-httplib >/dev/null
+  echo "setup: getting $3"
+  from_conda_forge create "$tools/$1" "${@:3}"
 }
 
-install_toolchains() {
-  local version
-  version=$(libcxx_version)
-  install_packages "${cross_packages[@]}" "clang-$version" "libc++-$version-dev" "libc++abi-$version-dev"
-  is_for platforms || return 0
-  install_packages "${platform_packages[@]}"
-  get_conda_packages
+# Debian's cross compilers lack C++23. Its cpp-httplib is compiled, and so does not fit other platforms.
+get_cross_compilers() {
+  get_conda_package httplib include/httplib.h cpp-httplib --no-deps
+  get_conda_package zig bin/zig 'zig>=0.15'
+  get_conda_package windows bin/x86_64-w64-mingw32-g++ 'gxx_impl_win-64>=15'
+  ! is_for platforms || get_conda_package aarch64 bin/aarch64-conda-linux-gnu-g++ 'gxx_impl_linux-aarch64>=15'
 }
 
 has_header() {
@@ -190,13 +235,18 @@ install_without_apt() {
   brew install --quiet "${missing[@]}"
 }
 
+gets_tools=false
+! is_for tools || [ "$check_only" = true ] || gets_tools=true
+"$gets_tools" || check_tools
+! "$ends_after_tools" || exit 0
 if command -v apt-get >/dev/null && command -v dpkg-query >/dev/null; then
   install_packages "${packages[@]}"
-  ! is_for cross || install_toolchains
-  ! is_for sanitizers || install_sanitizers
+  ! is_for cross || get_cross_compilers
   ! is_for all-tests || get_promtool
 else
   ! is_for platforms || die "--platforms needs apt-get"
   ! is_for cross || die "--cross needs apt-get"
   install_without_apt
 fi
+if "$gets_tools"; then get_tools && check_tools; fi
+[ "$check_only" = true ] || show_system_to_gcc

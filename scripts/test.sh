@@ -5,7 +5,7 @@
 #   (no option)   the tests of the library and the kvserver, some simulations, and a cluster that loses its leader
 #   --quick       leave out the tests that need kvserver processes
 #   --ci          the gate: also all other tests, more simulations, sanitizers and linters; must pass before each change
-#   --full        all that with a fresh seed, longer searches, mutants, fuzzers and upgrades from old releases
+#   --full        all that with a fresh seed, longer searches, mutants, fuzzers and upgrades from 0.13.0
 #   --strict      treat the compiler's warnings as errors. Without another mode, this is the first part of --ci
 #   --continue    count the stages that have passed on this commit and in this mode, instead of repeating them
 #   --stage NAME  only this stage, and the build that it needs; can be repeated
@@ -18,6 +18,8 @@
 set -uo pipefail
 # shellcheck source=scripts/lib/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
+# shellcheck source=scripts/lib/compilers.sh
+. "$project_root/scripts/lib/compilers.sh"
 # shellcheck source=scripts/lib/build.sh
 . "$project_root/scripts/lib/build.sh"
 # shellcheck source=scripts/lib/test_results.sh
@@ -186,6 +188,7 @@ explain_failures() {
     lines > 0 && NF > 0 { print; --lines }' "$1" 2>/dev/null
 }
 
+bash scripts/setup.sh --check-tools || exit
 choose_stages
 catch_exit
 on_exit end_background

@@ -122,9 +122,6 @@ libraft_test(simulation DIR simulation LABELS simulation LIBRARIES libraft_testk
 if(TARGET libraft_http AND LIBRAFT_TLS)
   libraft_test(unit_http DIR unit/http LABELS unit LIBRARIES libraft_http OpenSSL::SSL)
   target_include_directories(unit_http PRIVATE ${PROJECT_SOURCE_DIR}/libraft/http/src)
-  if(NOT LIBRAFT_SANITIZE STREQUAL "thread")  # which lets no program replace operator new
-    libraft_test(unit_http_memory DIR unit/http/memory LABELS unit LIBRARIES libraft_http OpenSSL::SSL)
-  endif()
   add_executable(http_echo support/http_echo.cpp)
   target_link_libraries(http_echo PRIVATE libraft_http)
   libraft_warnings(http_echo)
@@ -148,6 +145,6 @@ add_subdirectory(platforms)
 if(CMAKE_CROSSCOMPILING)  # the other tests start programs themselves
   return()
 endif()
-foreach(part IN ITEMS fuzz cluster compatibility install house docs rocksdb)
+foreach(part IN ITEMS fuzz cluster install house docs rocksdb)
   add_subdirectory(${part})
 endforeach()

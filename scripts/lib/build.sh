@@ -60,7 +60,7 @@ build_targets() (
 
 build_program() { # target
   local build=$project_root/build/release log=$project_root/build/run-build.log
-  bash "$project_root/scripts/setup.sh" --run || die "the required packages are missing"
+  bash "$project_root/scripts/setup.sh" --run || exit
   mkdir -p "$project_root/build"
   [ -e "$build/build.ninja" ] || configure_preset default >"$log" 2>&1 ||
     { tail -n 30 "$log" >&2 && die "cmake failed. Its output is in $log"; }

@@ -1,11 +1,8 @@
 # shellcheck shell=bash disable=SC2154  # project_root comes from common.sh
-# Base systems of Debian, in which tests run. Source common.sh first.
+# Base systems of Debian, in which tests run. Source common.sh and compilers.sh first.
 
 # this_release: prints the code name of this Debian release, such as bookworm.
 this_release() { (. /etc/os-release 2>/dev/null && echo "${VERSION_CODENAME:-}"); }
-
-# libcxx_version: prints the version of clang and libc++ to use. The default of Debian 12 lacks parts of C++20.
-libcxx_version() { [ "$(this_release)" = bookworm ] && echo 16 || echo 19; }
 
 # The first Debian mirror that apt uses on this system.
 debian_mirror() {
@@ -31,4 +28,18 @@ install_debian() {
   unshare --mount debootstrap --variant=minbase "$@" "$release" "$root" "$mirror" >"$root.log" 2>&1 ||
     { tail -n 20 "$root.log" >&2 && die "debootstrap failed; its output is in $root.log"; }
   touch "$root/installed"
+}
+
+# lend_tools FOLDER: gives the system in this folder the GCC and the CMake of this one, because Debian's are too old. Only
+# the programs that this GCC links there find its libstdc++.
+lend_tools() {
+  local root=$1 gcc cmake prefix
+  gcc=$(gcc_folder) cmake=$(realpath "$(command -v cmake)")
+  for prefix in "${gcc%/lib*/gcc/*}" "${cmake%/bin/*}"; do
+    [ "$prefix" != /usr ] || die "needs a GCC and a CMake outside /usr, such as those of conda-forge"
+    mkdir -p "$root$prefix"
+    cp -au --reflink=auto "$prefix/." "$root$prefix"
+  done
+  wrap_gcc "$(gcc_driver)" "$root/usr/local/bin" "-Wl,-rpath,$(dirname "$(realpath "$(g++ -print-file-name=libstdc++.so.6)")")"
+  ln -sf "${cmake%/*}"/{cmake,cpack,ctest} "$root/usr/local/bin/"
 }

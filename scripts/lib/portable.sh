@@ -3,6 +3,8 @@
 
 unset CDPATH # otherwise cd may print the folder
 project_root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+# setup.sh puts a compiler and CMake there if those of the system do not fit. The presets look there too.
+[[ $PATH == "$project_root/build/tools/bin:"* ]] || PATH=$project_root/build/tools/bin:$PATH
 
 note() { printf '%s\n' "$*"; }
 

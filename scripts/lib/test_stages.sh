@@ -4,7 +4,7 @@
 # In the order in which they run.
 all_stages=(setup build test seeds failover build-release test-release combinations rocksdb soak simulate explore
   build-tsan test-tsan build-asan test-asan process-sanitized calls lint docs build-old upgrade old-programs
-  portability oldest-compiler compile-alone mutants simulate-asan fuzz packages package-managers platforms other-release)
+  portability newest-libraries compile-alone mutants simulate-asan fuzz packages package-managers platforms other-release)
 
 # stages_of MODE: prints its stages. No mode has the last four, which build libraft again with other toolchains.
 stages_of() {
@@ -39,13 +39,12 @@ install_for() {
   ! "$is_strict" || purposes+=(--cache)
   for name in "$@"; do
     case "$name" in
-      build-release | mutants) purposes+=(--all-programs) ;;
+      build-release | mutants | build-old | old-programs) purposes+=(--all-programs) ;;
       test-release | upgrade) purposes+=(--all-tests) ;;
-      *-asan | *-tsan | process-sanitized | calls | fuzz | compile-alone) purposes+=(--sanitizers) ;;
+      *-asan | *-tsan | process-sanitized | calls | fuzz | compile-alone | newest-libraries) purposes+=(--sanitizers) ;;
       docs | rocksdb) purposes+=("--$name") ;;
-      portability | oldest-compiler) purposes+=(--cross --cache) ;;
-      lint) purposes+=(--lint --cross --rocksdb) ;; # for the headers of Windows and of RocksDB
-      build-old | old-programs) purposes+=(--old-releases) ;;
+      portability) purposes+=(--cross) ;;
+      lint) purposes+=(--lint --rocksdb) ;; # for the headers of RocksDB
       packages | other-release) purposes+=(--containers) ;;
       package-managers) purposes+=(--containers --all-programs) ;;
     esac
@@ -127,7 +126,7 @@ build_programs() {
 
 # The code with real threads, and for AddressSanitizer also the code that parses bytes.
 tsan_programs='unit_(runtime|hosts|storage|transport|http|readable|admin|kvserver)|conformance|calls'
-asan_programs="$tsan_programs|unit_(base|codec|http_memory)|http_echo"
+asan_programs="$tsan_programs|unit_(base|codec)|http_echo"
 asan_programs+='|fuzz_(codec|tcp_frame|wal_storage|message_json|client_api)'
 # The full run adds the protocol on virtual time, the samples and the tools.
 more_asan_programs='unit_core|unit_node|unit_raftctl|paper|scenario|fuzz_schedule|fuzz_json_storage|sample_[a-z_]*'
@@ -144,11 +143,16 @@ stage_docs() { bash scripts/docs.sh; }
 
 stage_portability() { use_huge_pages && bash scripts/platforms.sh headers; }
 
-# Each version of g++ has warnings and bugs of its own, and the other stages use the default one.
-stage_oldest_compiler() {
-  configure release -B build/g++-12 -DCMAKE_CXX_COMPILER=g++-12 && build g++-12 || return 1
+# Debian's libraries are years old, and its Asio has no cancel_after. The faults of such a token show only with a sanitizer.
+stage_newest_libraries() {
+  local prefix=$project_root/build/tools/newest
+  from_conda_forge create "$prefix" 'asio>=1.36' 'catch2>=3' cli11 'fmt>=12' 'openssl>=4' rapidjson xxhash zstd
+  from_conda_forge install "$prefix" --no-deps cpp-httplib # a header, whose package would hold OpenSSL back
+  configure asan -B build/newest-libraries -DCMAKE_PREFIX_PATH="$prefix" && build newest-libraries || return 1
   unset LIBRAFT_FULL_RUN
-  run_ctest oldest-compiler g++-12 -R "$first_tests"
+  ctest --test-dir build/newest-libraries -N -R cancel_after | grep -q 'Test *#' || die "no test of cancel_after was built"
+  PATH=$prefix/bin:$PATH run_ctest newest-libraries newest-libraries -E "$searches" \
+    -R "^($tsan_programs|unit_base|unit_raftctl):|^docs: (local_cluster|fmt prints)|test_failover|strict_client"
 }
 
 stage_compile_alone() {
@@ -307,7 +311,7 @@ stage_upgrade() { OLD_RELEASES=${OLD_RELEASES:-$project_root/build/old} run_ctes
 
 stage_packages() { bash scripts/package.sh --test; }
 
-stage_package_managers() { bash tests/install/package_managers_test.sh fetch conan newest docker; }
+stage_package_managers() { bash tests/install/package_managers_test.sh fetch conan docker; }
 
 stage_platforms() {
   local report failed=0

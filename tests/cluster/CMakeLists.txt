@@ -5,12 +5,19 @@ target_include_directories(storage_crash PRIVATE ${PROJECT_SOURCE_DIR}/libraft/s
 target_link_libraries(storage_crash PRIVATE libraft_testkit)
 libraft_warnings(storage_crash)
 
-foreach(program ordered_node scrubbing_node)
+set(programs journal_node ordered_node scrubbing_node)
+if(TARGET sharded)
+  list(APPEND programs holding_sharded)
+endif()
+foreach(program IN LISTS programs)
   add_executable(${program} ${program}.cpp)
   target_link_libraries(${program} PRIVATE libraft::libraft)
   libraft_warnings(${program})
   target_compile_options(${program} PRIVATE -O0)  # the library does the work
 endforeach()
+if(TARGET holding_sharded)
+  target_link_libraries(holding_sharded PRIVATE libraft::admin)
+endif()
 
 if(TARGET kvserver)
   set(kvserver $<TARGET_FILE:kvserver>)

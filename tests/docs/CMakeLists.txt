@@ -9,6 +9,13 @@ if(TARGET libraft_readable)
   libraft_test_options(header_samples)
 endif()
 
+# A program of its own, because the precompiled header of the tests includes fmt before libraft.
+add_executable(format_alone format_alone.cpp)
+target_link_libraries(format_alone PRIVATE libraft::libraft fmt::fmt)
+target_compile_options(format_alone PRIVATE -O0)
+libraft_warnings(format_alone)
+libraft_sample_test("docs: fmt prints the types of libraft also if it is included last" format_alone)
+
 function(libraft_docs_test name script)
   add_test(NAME "docs: ${name}" COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${PROJECT_SOURCE_DIR})
   set_tests_properties("docs: ${name}" PROPERTIES LABELS docs TIMEOUT 120)

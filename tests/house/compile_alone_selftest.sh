@@ -3,7 +3,7 @@
 set -u
 # shellcheck source=scripts/lib/common.sh
 . "${1:?the root of the project}/scripts/lib/common.sh"
-command -v clang++ >/dev/null || exit 77
+command -v clang++-22 >/dev/null || exit 77
 catch_exit
 make_scratch alone
 cd "$scratch" || exit 1
@@ -19,7 +19,7 @@ for number in {1..30}; do
 done
 printf '#include "%s.hpp"\n' {1..20} >third.cpp
 touch -d yesterday ./*pp
-jq -n '[$ARGS.positional[] | {file: ., command: "clang++ -o object -c source"}]' --args "$scratch"/*.cpp >commands.json
+jq -n '[$ARGS.positional[] | {file: ., command: "clang++-22 -o object -c source"}]' --args "$scratch"/*.cpp >commands.json
 
 expect() { # the exit status, a part of the output
   local output

@@ -14,9 +14,10 @@ BEGIN {
   allow("header:interface", "data interface")
   allow("header:protocol", "data interface protocol")
   allow("header:codec", "data")
+  allow("header:format", "data fmt")
   allow("header:completion", "data")
   allow("header:detail", "data completion detail asio")
-  allow("header:node", "data interface completion detail node asio")
+  allow("header:node", "data interface format completion detail node asio")
   allow("header:host", "data interface detail node host storage transport")
   allow("header:storage", "data interface codec storage")
   allow("header:transport", "data interface codec transport")
@@ -44,29 +45,29 @@ BEGIN {
   allow("src:storage", "data interface codec storage src:storage src:platform src:base fmt")
   allow("src:transport", "data interface codec transport src:transport src:base fmt")
   allow("src:tcp", "data interface codec transport src:transport src:tls src:threads src:codec src:platform src:base fmt asio openssl")
-  allow("src:tls", "data interface src:tls src:threads src:platform fmt asio openssl")
+  allow("src:tls", "data interface src:tls src:threads src:platform src:base fmt asio openssl")
   allow("src:testkit", "data interface protocol codec completion storage host testkit src:testkit src:host src:placement src:routing src:node src:protocol src:storage src:core src:codec src:platform src:base fmt")
   allow("src:http", "data interface http src:http src:base src:threads src:tls src:platform fmt asio openssl rapidjson")
   allow("src:readable", "data interface codec storage http readable src:readable src:http src:base src:storage src:tls src:platform fmt httplib xxhash")
   allow("src:admin", "data interface node host storage http admin src:admin src:http src:placement src:platform src:base fmt")
   # Examples use public headers only, like any user.
-  allow("example", "data interface protocol codec node host storage transport http readable admin testkit own asio fmt xxhash httplib rapidjson system other")
+  allow("example", "data interface format protocol codec node host storage transport http readable admin testkit own asio fmt xxhash httplib rapidjson system other")
 
   split("bytes configuration divergence entry error export feed identity message options result status tls types versions", names, " ")
   for (i in names) group_of_header[names[i]] = "data"
-  split("transport storage salvage backup file_system state_machine runtime components logger observer leader_job", names, " ")
+  split("transport storage salvage backup file_system state_machine components logger observer leader_job", names, " ")
   for (i in names) group_of_header[names[i]] = "interface"
   group_of_header["copy_on_write_map"] = "data"
   group_of_header["snapshot_scanner"] = "interface"
   group_of_header["durable_state"] = "interface"
-  split("core event effects", names, " ")
-  for (i in names) group_of_header[names[i]] = "protocol"
+  group_of_header["core"] = "protocol"
+  group_of_header["format"] = "format"
   group_of_header["codec"] = "codec"
   group_of_header["raft_node"] = group_of_header["start_node"] = group_of_header["libraft"] = "node"
   group_of_header["ordered_client"] = "node"
   group_of_header["group_host"] = group_of_header["placement"] = "host"
   group_of_header["detail/completion"] = "completion"
-  group_of_header["detail/throw_exception"] = "data"
+  group_of_header["detail/throw_exception"] = group_of_header["detail/one_of"] = "data"
   group_of_header["storage/json_storage"] = group_of_header["transport/http_transport"] = "readable"
 
   # In the core, a file includes files of its own or a lower level, without circles.
@@ -204,6 +205,10 @@ FNR == 1 {
   sub(/[>"].*/, "", target)
   if (layer == "src:codec" && target == "libraft/salvage.hpp") next  # for IndexRange
   if (layer ~ /^src:/ && target == "platform/compiler.hpp") next  # which calls no system
+  if (target == "codec/old_versions.hpp") {
+    if (!knows_old_versions()) breach("only the codec, the readers of formats and the rules of replay know old versions")
+    next
+  }
   group = group_of(target, quote)
   if (group != "" && !((layer, group) in allowed)) breach(layer " may not include " target " (" group ")")
   if (layer == "src:node" && group == "src:node") check_node_arrow(target)
@@ -216,6 +221,12 @@ FNR == 1 {
 /^[ \t]*#[ \t]*(el)?if.*(_WIN32|_MSC_VER|__MINGW|__APPLE__|__FreeBSD__|__linux__|__unix__|__GLIBC__)/ {
   is_exempt = layer == "src:platform" || layer == "example" || path == "libraft/include/libraft/export.hpp"
   if (!is_exempt) breach("only platform/ may ask for the system")
+}
+
+# The codec, the readers of JSON, the rules of replay, and the edge at which a leader raises old data to the floor.
+function knows_old_versions() {
+  return layer == "src:codec" || path ~ /^libraft\/readable\/src\/(schema\/entry_json|http_transport\/message_json_[a-z]+)\.cpp$/ ||
+         path == "libraft/src/node/state/replay_rules.hpp" || path == "libraft/src/core/cluster_version.cpp"
 }
 
 # Returns the folder below node/, or nothing for a file that all of node/ shares.

@@ -3,12 +3,13 @@
 # Exit 77: no such compiler.
 set -euo pipefail
 root=${1:?the root of the project}
-compiler=${2:?a compiler}
-command -v "$compiler" >/dev/null || exit 77
+# shellcheck source=scripts/lib/compilers.sh
+. "$root/scripts/lib/compilers.sh"
+use_compiler "${2:?a compiler}" || exit 77
 
 errors_of() { # statements
   printf '#include <libraft/raft_node.hpp>\nvoid call(libraft::RaftNode& node) {\n%s\n}\n' "$1" |
-    "$compiler" -std=c++20 -fsyntax-only -x c++ -DASIO_STANDALONE -DASIO_NO_DEPRECATED -I"$root/libraft/include" - 2>&1 |
+    "${compiler[@]}" -std=c++23 -fsyntax-only -x c++ -DASIO_STANDALONE -DASIO_NO_DEPRECATED -I"$root/libraft/include" - 2>&1 |
     grep -E '(^|[^_a-z])error: ' || true
 }
 

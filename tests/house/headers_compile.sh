@@ -1,21 +1,22 @@
 #!/usr/bin/env bash
-# headers_compile.sh ROOT COMPILER FOLDER [--together [STANDARD]]: checks that each public header compiles without other
+# headers_compile.sh ROOT COMPILER FOLDER [--together]: checks that each public header compiles without other
 # includes, also if it is included twice. With --together, one file includes all headers. Writes to the folder.
 # With ccache, this is fast if no header has changed. Without this compiler, the test is skipped (exit status 77).
 set -euo pipefail
 root=${1:?the root of the project}
-compiler=${2:?a compiler}
 folder=${3:?a folder for the results}
-command -v "$compiler" >/dev/null || exit 77
+# shellcheck source=scripts/lib/compilers.sh
+. "$root/scripts/lib/compilers.sh"
+use_compiler "$2" || exit 77
 
-flags=(-std="${5:-c++20}" -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion
-  -Wold-style-cast -Wnon-virtual-dtor -Werror -DASIO_STANDALONE -DASIO_NO_DEPRECATED -DLIBRAFT_NO_TRANSITIVE_INCLUDES
+flags=(-std=c++23 -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion
+  -Wold-style-cast -Wnon-virtual-dtor -Werror -DASIO_STANDALONE -DASIO_NO_DEPRECATED
   -I"$root/libraft/include" -I"$root/libraft/testkit/include" -I"$root/libraft/readable/include"
   -I"$root/libraft/http/include" -I"$root/libraft/admin/include")
-if "$compiler" --version | grep -qi clang; then flags+=(-DASIO_HAS_CO_AWAIT=1); fi
+[ "$2" != clang++ ] || flags+=(-DASIO_HAS_CO_AWAIT=1)
 
-command=("$compiler")
-! command -v ccache >/dev/null || command=(ccache "$compiler")
+command=("${compiler[@]}")
+! command -v ccache >/dev/null || command=(ccache "${compiler[@]}")
 mkdir -p "$folder"
 cd "$folder"
 

@@ -23,7 +23,7 @@ cp "$project_root"/{.clang-tidy,.flake8,.gitignore,mypy.ini} .
 cp "$project_root"/scripts/{lint.py,old-release.sh,python.sh} scripts
 cp "$project_root"/scripts/lib/{common.sh,portable.sh,__init__.py,lint_cache.py} scripts/lib
 echo '{"version": 3, "configurePresets": [{"name": "clang", "generator": "Ninja"}]}' >CMakePresets.json
-printf '%s\n' 'cmake_minimum_required(VERSION 3.22)' 'project(small CXX)' 'set(CMAKE_EXPORT_COMPILE_COMMANDS ON)' \
+printf '%s\n' 'cmake_minimum_required(VERSION 4.4)' 'project(small CXX)' 'set(CMAKE_EXPORT_COMPILE_COMMANDS ON)' \
   'file(GLOB sources *.cpp)' "add_library(small \${sources})" >CMakeLists.txt
 needless_copy Old >old.hpp
 needless_copy Moved >before.cpp
