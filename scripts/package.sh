@@ -19,7 +19,7 @@ case "${1:-}" in
   *) die "unknown option '$1' (see --help)" ;;
 esac
 bash scripts/setup.sh --packages
-need_programs cpack dpkg-buildflags file
+need_programs cpack dpkg-buildflags file patchelf
 
 export DEBFULLNAME=${DEBFULLNAME:-libraft authors} DEBEMAIL=${DEBEMAIL:-$(id -un)@$(uname -n)}
 # The compiler and linker options of Debian, without debug information.
@@ -38,5 +38,6 @@ cmake --build "$build"
 rm -rf "$build/deb"
 (cd "$build" && cpack)
 rm -rf "$build/deb/_CPack_Packages"
+bash tests/install/packages_start.sh "$build/deb"
 
 [ "${1:-}" != --test ] || bash tests/install/packages_test.sh "$build/deb"

@@ -1,6 +1,6 @@
 # The Debian packages. scripts/package.sh builds them with LIBRAFT_PACKAGES=ON.
 #
-#   libraft-cpp0.13        the shared libraries; 0.13 is the version of their interface
+#   libraft-cpp0.14       the shared libraries; 0.14 is the version of their interface
 #   libraft-cpp-dev       headers, and the packages for CMake and pkg-config
 #   libraft-cpp-tools     raftctl and the other programs of libraft/tools
 #   libraft-cpp-kvserver  the kvserver as a service
@@ -38,13 +38,14 @@ set(CPACK_DEBIAN_KVSERVER_PACKAGE_RECOMMENDS ${name_TOOLS})
 set(about_libraft "libraft replicates the state of a service to several machines. If one of
 them fails, the service continues, and no acknowledged write is lost.
 ")
-set(description_LIBRARY "Raft consensus for C++20 - shared libraries
+set(description_LIBRARY "Raft consensus for C++23 - shared libraries
 ${about_libraft}
 This package contains the shared libraries.")
-set(description_DEV "Raft consensus for C++20 - development files
+set(description_DEV "Raft consensus for C++23 - development files
 ${about_libraft}
-This package contains the headers, and packages for CMake and pkg-config.")
-set(description_TOOLS "Raft consensus for C++20 - command-line programs
+This package contains the headers, and packages for CMake and pkg-config.
+A program that uses them needs GCC 16 or newer, and C++23.")
+set(description_TOOLS "Raft consensus for C++23 - command-line programs
 ${about_libraft}
 This package contains raftctl, which shows and changes a cluster, and programs
 that make certificates, and test and measure clusters. It also contains alerts
@@ -62,11 +63,33 @@ set(CPACK_PACKAGE_CONTACT "$ENV{DEBFULLNAME} <$ENV{DEBEMAIL}>")
 set(work ${PROJECT_BINARY_DIR}/packaging)
 configure_file(${CMAKE_CURRENT_LIST_DIR}/changelog.in ${work}/changelog.Debian @ONLY)
 execute_process(COMMAND gzip -9nf ${work}/changelog.Debian COMMAND_ERROR_IS_FATAL ANY)
+file(READ ${PROJECT_SOURCE_DIR}/LICENSE license)
+
+# If the compiler is newer than Debian's, its runtime comes along, in a folder where no other program looks. Linking it
+# statically would give each shared library a copy with its own error categories and its own state.
+set(CPACK_LIBRAFT_RUNTIME "")
+if(LIBRAFT_RUNTIME)
+  set(CPACK_LIBRAFT_RUNTIME ${CMAKE_INSTALL_LIBDIR}/${name_LIBRARY})
+  file(MAKE_DIRECTORY ${work}/runtime)
+  foreach(file IN ITEMS libstdc++.so.6 libgcc_s.so.1)
+    execute_process(COMMAND ${CMAKE_STRIP} --strip-unneeded -o ${work}/runtime/${file} ${LIBRAFT_RUNTIME}/${file}
+      COMMAND_ERROR_IS_FATAL ANY)
+    install(FILES ${work}/runtime/${file} DESTINATION ${CPACK_LIBRAFT_RUNTIME} COMPONENT runtime)
+  endforeach()
+  set(license_LIBRARY "
+The files in /usr/${CPACK_LIBRAFT_RUNTIME} are the runtime of GCC.
+Copyright (C) Free Software Foundation, Inc. Their license is the GNU General
+Public License, version 3 (/usr/share/common-licenses/GPL-3), with the GCC
+Runtime Library Exception 3.1. Their sources are at https://gcc.gnu.org.
+")
+endif()
+set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_LIST_DIR}/search_path.cmake)
 
 foreach(package IN ITEMS LIBRARY DEV TOOLS KVSERVER)
   list(GET components_${package} 0 component)
   set(doc_dir ${CMAKE_INSTALL_DATADIR}/doc/${name_${package}})
-  install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${doc_dir} RENAME copyright COMPONENT ${component})
+  file(CONFIGURE OUTPUT ${work}/${package}/copyright CONTENT "@license@@license_${package}@" @ONLY)
+  install(FILES ${work}/${package}/copyright DESTINATION ${doc_dir} COMPONENT ${component})
   install(FILES ${work}/changelog.Debian.gz DESTINATION ${doc_dir} COMPONENT ${component})
 
   foreach(component IN LISTS components_${package})
@@ -125,6 +148,7 @@ set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS ${PROJECT_BINARY_DIR}/libraft ${PROJECT_BINARY_DIR}/libraft/readable
-  ${PROJECT_BINARY_DIR}/libraft/http ${PROJECT_BINARY_DIR}/libraft/admin ${PROJECT_BINARY_DIR}/libraft/testkit)
+set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS ${work}/runtime ${PROJECT_BINARY_DIR}/libraft
+  ${PROJECT_BINARY_DIR}/libraft/readable ${PROJECT_BINARY_DIR}/libraft/http ${PROJECT_BINARY_DIR}/libraft/admin
+  ${PROJECT_BINARY_DIR}/libraft/testkit)
 include(CPack)

@@ -2,12 +2,14 @@
 # An image with the kvserver and raftctl. Build it in the project's folder:
 #
 #   docker build --file packaging/docker/Dockerfile --tag kvserver .
-FROM debian:12 AS build
+FROM debian:13 AS build
+# Debian's GCC and CMake are too old, so micromamba gets those of conda-forge.
+COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
 COPY . /libraft
 WORKDIR /libraft
-RUN scripts/package.sh
+RUN scripts/setup.sh --tools && scripts/package.sh
 
-FROM debian:12-slim
+FROM debian:13-slim
 RUN --mount=from=build,source=/libraft/build/packages/deb,target=/deb \
     apt-get update && \
     apt-get install --yes --no-install-recommends /deb/libraft-cpp0*.deb /deb/libraft-cpp-kvserver*.deb \

@@ -5,6 +5,7 @@ if(LIBRAFT_SANITIZE)
   return()
 endif()
 find_program(PKG_CONFIG_PROGRAM pkg-config)
+string(STRIP "${CMAKE_CXX_COMPILER} ${CMAKE_CXX_COMPILER_ARG1}" compiler)
 
 if(BUILD_SHARED_LIBS)
   set(this_kind shared)
@@ -22,7 +23,10 @@ function(install_test name)
   add_test(NAME "install: ${name}" COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/install_test.sh ${ARG_UNPARSED_ARGUMENTS})
   set_tests_properties("install: ${name}" PROPERTIES
     LABELS install TIMEOUT 1200
-    ENVIRONMENT "SOURCE=${PROJECT_SOURCE_DIR};WORK=${CMAKE_CURRENT_BINARY_DIR};CXX=${CMAKE_CXX_COMPILER};CMAKE=${CMAKE_COMMAND};GENERATOR=${CMAKE_GENERATOR}")
+    ENVIRONMENT "SOURCE=${PROJECT_SOURCE_DIR};WORK=${CMAKE_CURRENT_BINARY_DIR};CXX=${compiler};CMAKE=${CMAKE_COMMAND};GENERATOR=${CMAKE_GENERATOR}")
+  if(LIBRAFT_RUNTIME)  # as a user of such a compiler does
+    set_property(TEST "install: ${name}" APPEND PROPERTY ENVIRONMENT "LDFLAGS=-Wl,-rpath,${LIBRAFT_RUNTIME}")
+  endif()
   if(ARG_SETUP)
     set_tests_properties("install: ${name}" PROPERTIES FIXTURES_SETUP ${ARG_SETUP})
   endif()

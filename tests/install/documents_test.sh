@@ -4,7 +4,7 @@
 #
 #   scripts/other-release.sh bash tests/install/documents_test.sh
 #
-# That system has only the base packages of Debian at first. So the test also shows that the commands install everything
+# That system has only GCC, CMake and the base packages of Debian at first. So the test also shows that the commands install everything
 # they need.
 set -u
 # shellcheck source=scripts/lib/common.sh
@@ -71,7 +71,7 @@ run_document operating/performance.md "s,results.jsonl,$scratch/results.jsonl,; 
 make_project() {
   mkdir "$scratch/$1"
   {
-    printf 'cmake_minimum_required(VERSION 3.22)\nproject(%s LANGUAGES CXX)\n' "$1"
+    printf 'cmake_minimum_required(VERSION 4.4)\nproject(%s LANGUAGES CXX)\n' "$1"
     printf 'add_executable(my_service %s)\n' "$project_root/examples/counter/main.cpp"
     block_of "$2" "$3"
   } >"$scratch/$1/CMakeLists.txt"

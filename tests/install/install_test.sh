@@ -13,12 +13,13 @@
 #   pkg_config KIND               the same with pkg-config instead of CMake
 set -euo pipefail
 : "${SOURCE:?}" "${WORK:?}" "${CXX:?}" "${CMAKE:?}" "${GENERATOR:?}"
+read -r -a compiler <<<"$CXX" # which CMake reads too
 ! command -v ccache >/dev/null || export CMAKE_CXX_COMPILER_LAUNCHER=ccache
 
 build_and_run() { # source folder, build folder, options
   local from=$1 build=$2 program
   shift 2
-  "$CMAKE" -G "$GENERATOR" -S "$from" -B "$build" -DCMAKE_CXX_COMPILER="$CXX" -DLIBRAFT_SOURCE="$SOURCE" "$@"
+  "$CMAKE" -G "$GENERATOR" -S "$from" -B "$build" -DLIBRAFT_SOURCE="$SOURCE" "$@"
   "$CMAKE" --build "$build" --parallel 2
   for program in core_user readable_user admin_user testkit_user local_cluster; do
     echo "--- $program"
@@ -31,7 +32,7 @@ subdirectory() {
 }
 
 configure() {
-  "$CMAKE" -G "$GENERATOR" -S "$SOURCE/tests/install/subdirectory" -B "$1" -DCMAKE_CXX_COMPILER="$CXX" \
+  "$CMAKE" -G "$GENERATOR" -S "$SOURCE/tests/install/subdirectory" -B "$1" \
     -DLIBRAFT_SOURCE="$SOURCE" "${@:2}"
 }
 
@@ -39,7 +40,7 @@ parent() {
   local pools commands
   for pools in property variable; do
     rm -rf "$1"
-    "$CMAKE" -G "$GENERATOR" -S "$SOURCE/tests/install/parent" -B "$1" -DCMAKE_CXX_COMPILER="$CXX" \
+    "$CMAKE" -G "$GENERATOR" -S "$SOURCE/tests/install/parent" -B "$1" \
       -DLIBRAFT_SOURCE="$SOURCE" -DLIBRAFT_BUILD_READABLE=ON -DPOOLS=$pools
     [ "$GENERATOR" = Ninja ] || continue
     # Ninja refuses a pool that nobody defines. The program still gets the packages that libraft has found.
@@ -56,7 +57,7 @@ prefix() {
   install_component runtime
   install_component dev
   # find_package works without the other components.
-  "$CMAKE" -G "$GENERATOR" -S "$SOURCE/tests/install/package" -B "$WORK/library-$kind" -DCMAKE_CXX_COMPILER="$CXX" \
+  "$CMAKE" -G "$GENERATOR" -S "$SOURCE/tests/install/package" -B "$WORK/library-$kind" \
     -DLIBRAFT_SOURCE="$SOURCE" -DCMAKE_PREFIX_PATH="$first" -DUSE_TESTKIT=OFF
   for part in readable admin testkit; do
     install_component "$part"
@@ -97,7 +98,7 @@ package() {
 
 core() {
   run_core() { # name, options
-    "$CMAKE" -G "$GENERATOR" -S "$SOURCE/tests/install/core" -B "$WORK/core/$1" -DCMAKE_CXX_COMPILER="$CXX" \
+    "$CMAKE" -G "$GENERATOR" -S "$SOURCE/tests/install/core" -B "$WORK/core/$1" \
       -DLIBRAFT_SOURCE="$SOURCE" "${@:2}"
     "$CMAKE" --build "$WORK/core/$1"
     "$WORK/core/$1/core_user"
@@ -113,7 +114,7 @@ other_asio() {
   local headers=$WORK/other-asio output
   mkdir -p "$headers/asio"
   printf '#pragma once\n#define ASIO_VERSION 109900\n' >"$headers/asio/version.hpp"
-  if output=$("$CXX" -std=c++20 -E -I"$headers" -I"$WORK/$1/include" "$SOURCE/docs/samples/local_cluster.cpp" 2>&1 >/dev/null); then
+  if output=$("${compiler[@]}" -std=c++23 -E -I"$headers" -I"$WORK/$1/include" "$SOURCE/docs/samples/local_cluster.cpp" 2>&1 >/dev/null); then
     echo "another version of Asio is accepted"
     return 1
   fi
@@ -139,8 +140,8 @@ pkg_config() {
   # shellcheck disable=SC2046  # several flags
   run_with() { # source, packages
     echo "--- $*"
-    ${CMAKE_CXX_COMPILER_LAUNCHER:-} "$CXX" -std=c++20 $(pkg-config --cflags "${@:2}") -c "$SOURCE/$1" -o "$program.o"
-    "$CXX" "$program.o" -o "$program" $(pkg-config --libs "${@:2}") -Wl,-rpath,"$(dirname "$pc")"
+    ${CMAKE_CXX_COMPILER_LAUNCHER:-} "${compiler[@]}" $(pkg-config --cflags "${@:2}") -c "$SOURCE/$1" -o "$program.o"
+    "${compiler[@]}" "$program.o" -o "$program" $(pkg-config --libs "${@:2}") -Wl,-rpath,"$(dirname "$pc")" ${LDFLAGS:+"$LDFLAGS"}
     "$program"
   }
   run_with docs/samples/local_cluster.cpp libraft-cpp

@@ -4,27 +4,21 @@
 # Usage: package_managers_test.sh STEP...
 #   fetch   a project that uses FetchContent with a git URL
 #   conan   `conan create`. Local recipes wrap the system's packages, so Conan Center is not needed
-#   newest  builds everything with the newest packages of conda-forge, and runs the tests that need no processes
 #   docker  the commands of the Dockerfile, in two minimal Debian systems; needs root
 #
-# conan and newest need micromamba. The files are kept in build/package-managers.
+# conan and docker need micromamba. The files are kept in build/package-managers.
 #
 # shellcheck disable=SC2317  # steps are called by name
 set -euo pipefail
 # shellcheck source=scripts/lib/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../scripts/lib/common.sh"
+# shellcheck source=scripts/lib/compilers.sh
+. "$project_root/scripts/lib/compilers.sh"
 # shellcheck source=scripts/lib/debian.sh
 . "$project_root/scripts/lib/debian.sh"
 
 work=$project_root/build/package-managers
 checkout=$work/checkout
-
-# conda_environment FOLDER PACKAGE...
-conda_environment() {
-  command -v micromamba >/dev/null || die "needs micromamba, which installs packages of conda-forge"
-  rm -rf "$1"
-  micromamba create --quiet --yes --prefix "$1" --channel conda-forge "${@:2}"
-}
 
 step_fetch() {
   local project=$work/fetch
@@ -32,7 +26,7 @@ step_fetch() {
   mkdir -p "$project"
   cp "$checkout/docs/samples/local_cluster.cpp" "$project"
   {
-    printf 'cmake_minimum_required(VERSION 3.22)\nproject(user LANGUAGES CXX)\nadd_executable(my_service local_cluster.cpp)\n'
+    printf 'cmake_minimum_required(VERSION 4.4)\nproject(user LANGUAGES CXX)\nadd_executable(my_service local_cluster.cpp)\n'
     awk '/^include\(FetchContent\)/, /^```/ { if (!/^```/) print }' "$checkout/README.md" |
       sed -E "s,(GIT_REPOSITORY) [^ )]+,\1 file://$checkout,; s,(GIT_TAG) [^ )]+,\1 $(git -C "$checkout" rev-parse HEAD),"
   } >"$project/CMakeLists.txt"
@@ -43,26 +37,14 @@ step_fetch() {
 
 step_conan() {
   local package
-  conda_environment "$work/conan" conan
+  from_conda_forge create "$work/conan" conan
   export CONAN_HOME=$work/conan/home
   conan() { "$work/conan/bin/conan" "$@"; }
   conan profile detect
   for package in asio:1.22.1 fmt:9.1.0 openssl:3.0.0 xxhash:0.8.1; do
     conan export "$checkout/tests/install/system_package" --name "${package%:*}" --version "${package#*:}"
   done
-  conan create "$checkout/packaging/conan" --build=missing --no-remote --settings compiler.cppstd=20
-}
-
-step_newest() {
-  local prefix=$work/newest build=$work/newest-build
-  # The package of cpp-httplib needs zstd, but does not declare it.
-  conda_environment "$prefix" asio catch2 cli11 cpp-httplib 'fmt>=11' openssl rapidjson xxhash zstd
-  rm -rf "$build"
-  cmake -S "$checkout" -B "$build" -G Ninja -DCMAKE_PREFIX_PATH="$prefix" -DLIBRAFT_BUILD_BENCHMARKS=OFF \
-    -DCMAKE_EXE_LINKER_FLAGS="-L$prefix/lib -Wl,-rpath,$prefix/lib"
-  cmake --build "$build" --parallel 2 -- -k 0
-  ctest --test-dir "$build" -j 2 --output-on-failure --no-tests=error \
-    -R '^(unit_(admin|base|http|kvserver|raftctl|runtime|transport)|paper):|^docs: local_cluster|test_failover'
+  conan create "$checkout/packaging/conan" --build=missing --no-remote --settings compiler.cppstd=23
 }
 
 step_docker() {
@@ -77,10 +59,13 @@ step_docker() {
   # shellcheck disable=SC2016  # the inner shell expands these
   inside() { # root, commands
     unshare --mount --pid --fork --kill-child bash -c 'mount -t proc proc "$1/proc" && mount --rbind /dev "$1/dev" &&
-      exec chroot "$1" /usr/bin/env -i LANG=C.UTF-8 PATH=/usr/sbin:/usr/bin:/sbin:/bin bash -euc "$2"' bash "$@" </dev/null
+      exec chroot "$1" /usr/bin/env -i LANG=C.UTF-8 PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin bash -euc "$2"' bash "$@" </dev/null
   }
   run_of() { sed -z 's/\\\n//g' "$checkout/packaging/docker/Dockerfile" | sed -nE 's/^RUN (--mount=\S+ +)?//p' | sed -n "$1p"; }
   cp -a "$checkout" "$builder/libraft"
+  need_programs micromamba
+  cp "$(command -v micromamba)" "$builder/usr/local/bin/"
+  [ ! -d /usr/local/share/ca-certificates ] || cp -rL /usr/local/share/ca-certificates "$builder/usr/local/share/" # for a proxy
   inside "$builder" "cd /libraft; $(run_of 1)"
   cp -a "$builder/libraft/build/packages/deb" "$image/deb"
   inside "$image" "$(run_of 2)"
@@ -91,7 +76,7 @@ step_docker() {
     timeout 30 bash -c "until raftctl status; do sleep 0.2; done"'
 }
 
-[ $# -gt 0 ] || die "needs at least one of the steps fetch, conan, newest and docker"
+[ $# -gt 0 ] || die "needs at least one of the steps fetch, conan and docker"
 rm -rf "$checkout"
 git clone --quiet "$project_root" "$checkout"
 for step in "$@"; do

@@ -68,7 +68,7 @@ dpkg-query --show 'libraft-cpp*'
 
 step "libraft-cpp-dev: compile a program"
 read -ra flags < <(pkg-config --cflags --libs libraft-cpp)
-g++ -std=c++20 /test/local_cluster.cpp -o /test/local_cluster "${flags[@]}"
+g++ /test/local_cluster.cpp -o /test/local_cluster "${flags[@]}"
 /test/local_cluster
 
 step "libraft-cpp-tools: simulate a cluster"

@@ -7,6 +7,8 @@ set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=scripts/lib/common.sh
 . "$here/../../scripts/lib/common.sh"
+# shellcheck source=scripts/lib/compilers.sh
+. "$project_root/scripts/lib/compilers.sh"
 # shellcheck source=scripts/lib/debian.sh
 . "$project_root/scripts/lib/debian.sh"
 
@@ -15,13 +17,14 @@ command -v systemd-nspawn >/dev/null || die "needs systemd-nspawn. Install it wi
 release=$(this_release)
 base=$project_root/build/package-test/$release
 root=$project_root/build/package-test/root
-install_debian "$release" "$base" --include=systemd,curl,g++,pkg-config
+install_debian "$release" "$base" --include=systemd,curl,libc6-dev,binutils,pkg-config
 
 remove_root() { rm -rf "$root"; }
 catch_exit
 on_exit remove_root
 remove_root
 cp -a --reflink=auto "$base" "$root"
+lend_tools "$root" # for the user of libraft-cpp-dev
 mkdir "$root/test"
 cp "$packages"/*.deb "$here/packages_inside.sh" "$project_root"/docs/{reference/packages.md,samples/local_cluster.cpp} "$root/test"
 printf '127.0.0.1 localhost\n::1 localhost ip6-localhost ip6-loopback\n' >"$root/etc/hosts" # as Debian's installer does

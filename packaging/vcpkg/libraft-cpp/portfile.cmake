@@ -1,5 +1,5 @@
 # Not tested, because the project's test machines cannot download from vcpkg.
-# A port of the library for vcpkg. Install it from the project's folder:
+# A port of the library for vcpkg. It needs GCC 16 or clang 22, and CMake 4.4. Install it from the project's folder:
 #
 #   vcpkg install libraft-cpp --overlay-ports=packaging/vcpkg
 get_filename_component(SOURCE_PATH "${CURRENT_PORT_DIR}/../../.." ABSOLUTE)
