@@ -109,9 +109,6 @@ struct PlacementStatus {
   std::vector<PlacedGroup> groups;  ///< without deleted ones
   bool is_rebalancing = false;      ///< true while a rebalance is under way
   LogId log_last = {};              ///< the end of the log of the placement on this host; zero if it has none
-  /// True once all hosts have answered with release 0.12.0 or later. Placement::set_replicas, Placement::cancel_moves
-  /// and maintenance wait for that.
-  bool is_upgraded = false;
 };
 
 /// Decides where the groups of a cluster live. Get it from GroupHost::placement() of any host.

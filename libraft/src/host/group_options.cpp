@@ -69,17 +69,14 @@ std::string problem_of(const HostSetup& setup) {
   if (setup.start_timeout <= Duration::zero()) return "`start_timeout` must be positive";
   if (setup.replace_after && *setup.replace_after <= Duration::zero()) return "`replace_after` must be positive";
   const HostBudget& budget = setup.budget;
-  if (budget.groups_max == 0 || budget.starts_max == 0 || budget.elections_max == 0) {
-    return "`groups_max`, `starts_max` and `elections_max` of the budget must be positive";
+  if (budget.groups_max == 0 || budget.elections_max == 0) {
+    return "`groups_max` and `elections_max` of the budget must be positive";
   }
   if (budget.request_bytes == 0 || budget.transfers_max == 0 || budget.restores_max == 0) {
     return "`request_bytes`, `transfers_max` and `restores_max` of the budget must be positive";
   }
-  for (const std::size_t threads : {budget.snapshots_max, budget.disk_threads}) {
-    if (threads == 0 || threads > kHostThreadsMax) {
-      return fmt::format("`snapshots_max` and `disk_threads` of the budget must be from 1 to {}", kHostThreadsMax);
-    }
-  }
+  if (budget.snapshots_max == 0 || budget.snapshots_max > kHostThreadsMax)
+    return fmt::format("`snapshots_max` of the budget must be from 1 to {}", kHostThreadsMax);
   if (budget.workers > kHostThreadsMax)
     return fmt::format("`workers` of the budget must be at most {}", kHostThreadsMax);
   if (budget.cache_bytes / budget.groups_max < 4096) {
@@ -107,8 +104,6 @@ GroupOptions options_of(GroupId group, const HostSetup& setup, const GroupStart&
   options.id = setup.id;
   options.bootstrap.emplace().voters = setup.members;
   options.cluster_exists = setup.cluster_exists && !start.is_trusted;
-  options.founds_with_newest_versions = true;
-  options.reports_no_leader = true;
   slow_timers_down(options);
   take_share(setup.budget, options);
   if (setup.adjust) setup.adjust(options);

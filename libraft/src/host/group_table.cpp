@@ -1,6 +1,5 @@
 #include "host/group_table.hpp"
 
-#include "base/memory/retry.hpp"
 #include "host/host_summary.hpp"
 
 #include <algorithm>
@@ -13,10 +12,6 @@ namespace {
 
 /// After this time, the next group gets its turn, so that a stuck state machine does not keep the log from shrinking.
 constexpr std::chrono::seconds kSnapshotTurn{5};
-
-/// True while this thread holds the lock of a table and asks a node for a snapshot. A node that has no memory for the
-/// request ends it inside the call.
-thread_local bool is_asking_for_snapshot = false;
 
 }  // namespace
 
@@ -122,15 +117,13 @@ void GroupTable::note_change(GroupId group) {
 
 std::vector<GroupId> GroupTable::take_changes() {
   const std::lock_guard lock(mutex_);
-  std::vector<GroupId> taken = changes_;
-  changes_.clear();
-  return taken;
+  return std::exchange(changes_, {});
 }
 
 void GroupTable::request_snapshot(GroupId group) {
   const std::lock_guard lock(mutex_);
-  if (!base::with_retries([&] { return snapshots_wanted_.insert(group).second; })) return;
-  base::with_retries([&] { snapshot_queue_.push_back(group); });
+  if (!snapshots_wanted_.insert(group).second) return;
+  snapshot_queue_.push_back(group);
   begin_snapshots();
 }
 
@@ -149,18 +142,11 @@ void GroupTable::begin_snapshots() {
     }
     // The node logs a failure itself, and the log copies the entries that remain.
     const auto on_end = [self = shared_from_this(), group](std::error_code, LogId) {
-      if (is_asking_for_snapshot) {
-        self->snapshots_wanted_.erase(group);
-        return;
-      }
       const std::lock_guard lock(self->mutex_);
       self->snapshots_wanted_.erase(group);
       self->begin_snapshots();
     };
-    is_asking_for_snapshot = true;
-    base::with_retries(
-        [&] { found->second.node->snapshot(kSnapshotTurn, detail::make_completion<std::error_code, LogId>(on_end)); });
-    is_asking_for_snapshot = false;
+    found->second.node->snapshot(kSnapshotTurn, detail::make_completion<std::error_code, LogId>(on_end));
   }
 }
 

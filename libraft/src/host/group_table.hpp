@@ -38,7 +38,7 @@ class LIBRAFT_EXPORT GroupTable : public std::enable_shared_from_this<GroupTable
     Metrics erased;                 ///< the sums over all former replicas
   };
 
-  explicit GroupTable(const HostBudget& budget) : budget_(budget) { changes_.reserve(kChangesMax); }
+  explicit GroupTable(const HostBudget& budget) : budget_(budget) {}
 
   /// Keeps other calls from working on some groups, until it is destroyed.
   class Claim {
@@ -103,7 +103,7 @@ class LIBRAFT_EXPORT GroupTable : public std::enable_shared_from_this<GroupTable
   // Guarded by mutex_:
   std::map<GroupId, Replica> replicas_;
   Metrics erased_;
-  std::vector<GroupId> changes_;  // never outgrows its first capacity
+  std::vector<GroupId> changes_;
   std::set<GroupId> claimed_;
   std::set<GroupId> reserved_;  // claimed groups that will get a replica
   bool is_closed_ = false;

@@ -48,7 +48,7 @@ std::shared_ptr<node::SharedBudget> shared_budget_of(const HostBudget& budget) {
                                                                          .session_bytes = budget.cache_bytes / 8});
 }
 
-Failure refusal_of(GroupId group, std::error_code error, const std::string& detail) {
+std::unexpected<Failure> refusal_of(GroupId group, std::error_code error, const std::string& detail) {
   return failure_of(error, fmt::format("group {} did not start", group.value), detail);
 }
 
@@ -70,7 +70,7 @@ void LocalGroups::log(LogLevel level, std::string_view line) const {
 
 // The start and the end.
 
-Outcome LocalGroups::open() {
+Expected<> LocalGroups::open() {
   SharedLogOptions options = process.log_options();
   FileSystem* const own_files = std::exchange(options.files, nullptr);
   options.memo_keeps_suspicion = true;
@@ -83,9 +83,9 @@ Outcome LocalGroups::open() {
     if (also) also(group);
   };
   std::string remarks;
-  if (Outcome failure = store.open(options, remarks)) return failure;
+  if (auto done = store.open(options, remarks); !done) return done;
   if (!remarks.empty()) log(LogLevel::warning, remarks);
-  if (Outcome failure = records.open()) return failure;
+  if (auto done = records.open(); !done) return done;
   return process.listen();
 }
 
@@ -95,24 +95,24 @@ std::vector<GroupId> LocalGroups::stored_groups() const {
   return groups;
 }
 
-Task<Outcome> LocalGroups::start_stored() {
+Task<Expected<>> LocalGroups::start_stored() {
   const std::vector<GroupId> groups = stored_groups();
   if (groups.size() > setup.budget.groups_max) {
-    co_return Failure{errc::invalid_options,
-                      fmt::format("the log has {} groups. Raise `groups_max` of the budget, which is {}", groups.size(),
-                                  setup.budget.groups_max)};
+    co_return failed(errc::invalid_options,
+                     fmt::format("the log has {} groups. Raise `groups_max` of the budget, which is {}", groups.size(),
+                                 setup.budget.groups_max));
   }
   process.watch(table, store.logs());
   stored_count_ = groups.size();
   for (const GroupId group : groups) {
-    Outcome failure = co_await start(group, stored_, nullptr);
-    if (failure) co_return failure;
+    Expected<> done = co_await start(group, stored_, nullptr);
+    if (!done) co_return done;
   }
   is_opening_ = false;
-  const Outcome failure = co_await window_->finish(*stored_, setup.start_timeout, process);
-  if (failure) log(LogLevel::warning, failure->reason);
+  const Expected<> done = co_await window_->finish(*stored_, setup.start_timeout, process);
+  if (!done) log(LogLevel::warning, done.error().reason);
   log(LogLevel::info, fmt::format("node {} hosts {}", setup.id.value, base::counted(groups.size(), "group")));
-  co_return std::nullopt;
+  co_return {};
 }
 
 std::optional<std::size_t> LocalGroups::loaded() const {
@@ -130,29 +130,28 @@ Task<task::Done> LocalGroups::close() {
   return table->close();
 }
 
-Task<Outcome> LocalGroups::stop(StopOptions options) {
+Task<Expected<>> LocalGroups::stop(StopOptions options) {
   std::vector<Replica> replicas = table->contents().replicas;
-  Outcome outcome = co_await drop(std::move(replicas), options);
+  Expected<> outcome = co_await drop(std::move(replicas), options);
   process.close();
   store.close();
   co_return outcome;
 }
 
-Task<Outcome> LocalGroups::stop_groups() {
+Task<Expected<>> LocalGroups::stop_groups() {
   const Result<GroupTable::Claim> claim = co_await table->claim(table->groups());
   if (!claim) co_return stop_failure();
   are_groups_stopped_ = true;
-  Outcome outcome = co_await drop(replicas_of(claim->groups()), stop_at_once());
-  co_return outcome;
+  co_return co_await drop(replicas_of(claim->groups()), stop_at_once());
 }
 
-Task<Outcome> LocalGroups::resume_groups() {
-  if (!are_groups_stopped_.exchange(false)) co_return std::nullopt;
+Task<Expected<>> LocalGroups::resume_groups() {
+  if (!are_groups_stopped_.exchange(false)) co_return {};
   const Result<GroupTable::Claim> claim = co_await table->claim(store.logs()->groups());
   if (!claim) co_return stop_failure();
-  Outcome failure = reserve(claim->groups());
-  if (!failure) failure = co_await start_new(claim->groups(), {});
-  co_return failure;
+  Expected<> done = reserve(claim->groups());
+  if (!done) co_return done;
+  co_return co_await start_new(claim->groups(), {});
 }
 
 std::vector<Replica> LocalGroups::replicas_of(Groups groups) const {
@@ -163,20 +162,20 @@ std::vector<Replica> LocalGroups::replicas_of(Groups groups) const {
   return replicas;
 }
 
-Task<Outcome> LocalGroups::drop(std::vector<Replica> replicas, StopOptions options) {
+Task<Expected<>> LocalGroups::drop(std::vector<Replica> replicas, StopOptions options) {
   const std::vector<task::Future<std::error_code>> ends(replicas.size());
   for (std::size_t i = 0; i < replicas.size(); ++i) {
     replicas[i].node->stop(options, task::completion_of(ends[i]));
     process.on_stopping(replicas[i].group);
   }
-  Outcome outcome;
+  Expected<> outcome;
   for (std::size_t i = 0; i < replicas.size(); ++i) {
     const std::error_code error = co_await ends[i].get();
     const GroupId group = replicas[i].group;
     if (error) {
-      keep_first(outcome, Failure{error, fmt::format("group {} cannot stop, because a call of its storage or state "
-                                                     "machine does not return",
-                                                     group.value)});
+      keep_first(outcome, failed(error, fmt::format("group {} cannot stop, because a call of its storage or state "
+                                                    "machine does not return",
+                                                    group.value)));
       continue;
     }
     table->erase(replicas[i]);
@@ -188,20 +187,19 @@ Task<Outcome> LocalGroups::drop(std::vector<Replica> replicas, StopOptions optio
 
 // New groups.
 
-Task<Outcome> LocalGroups::create(std::vector<GroupId> groups, CreateOptions options) {
+Task<Expected<>> LocalGroups::create(std::vector<GroupId> groups, CreateOptions options) {
   if (placement::contains(groups, GroupId{}))
-    co_return Failure{errc::invalid_argument, "the id of a group must not be 0"};
+    co_return failed(errc::invalid_argument, "the id of a group must not be 0");
   const Result<GroupTable::Claim> claim = co_await table->claim(std::move(groups));
   if (!claim) co_return stop_failure();
-  Outcome failure = reserve(claim->groups());
-  if (!failure && (options.groups_exist || records.set_aside().has_lost_log()))
-    failure = records.note_founded(claim->groups());
-  if (failure) co_return failure;
-  failure = co_await start_new(claim->groups(), {});
-  co_return failure;
+  Expected<> done = reserve(claim->groups());
+  if (done && (options.groups_exist || records.set_aside().has_lost_log()))
+    done = records.note_founded(claim->groups());
+  if (!done) co_return done;
+  co_return co_await start_new(claim->groups(), {});
 }
 
-Task<Outcome> LocalGroups::create_placed(std::span<const placement::NewReplica> replicas) {
+Task<Expected<>> LocalGroups::create_placed(std::span<const placement::NewReplica> replicas) {
   std::vector<placement::NewReplica> sorted(replicas.begin(), replicas.end());
   std::sort(sorted.begin(), sorted.end(), [](const auto& a, const auto& b) { return a.group < b.group; });
   std::vector<GroupId> groups;
@@ -212,21 +210,20 @@ Task<Outcome> LocalGroups::create_placed(std::span<const placement::NewReplica> 
   }
   const Result<GroupTable::Claim> claim = co_await table->claim(std::move(groups));
   if (!claim) co_return stop_failure();
-  Outcome failure = reserve(claim->groups());
-  if (!failure) failure = records.note_founded(existing);
-  if (failure) co_return failure;
-  failure = co_await start_new(claim->groups(), sorted);
-  co_return failure;
+  Expected<> done = reserve(claim->groups());
+  if (done) done = records.note_founded(existing);
+  if (!done) co_return done;
+  co_return co_await start_new(claim->groups(), sorted);
 }
 
-Outcome LocalGroups::reserve(Groups groups) {
+Expected<> LocalGroups::reserve(Groups groups) {
   if (table->reserve(groups)) return {};
-  return Failure{errc::overloaded, fmt::format("the host has room for {}. Raise `groups_max` of its budget",
-                                               base::counted(setup.budget.groups_max, "group"))};
+  return failed(errc::overloaded, fmt::format("the host has room for {}. Raise `groups_max` of its budget",
+                                              base::counted(setup.budget.groups_max, "group")));
 }
 
-Task<Outcome> LocalGroups::start_new(Groups groups, std::span<const placement::NewReplica> placed) {
-  if (Outcome failure = records.end_decline(groups)) co_return failure;
+Task<Expected<>> LocalGroups::start_new(Groups groups, std::span<const placement::NewReplica> placed) {
+  if (auto done = records.end_decline(groups); !done) co_return done;
   std::vector<Replica> ended = replicas_of(groups);
   std::set<GroupId> restarted;
   for (const placement::NewReplica& replica : placed) {
@@ -235,23 +232,22 @@ Task<Outcome> LocalGroups::start_new(Groups groups, std::span<const placement::N
   std::erase_if(ended, [&restarted](const Replica& each) {
     return each.node->status().state <= NodeState::running && !restarted.contains(each.group);
   });
-  Outcome outcome = co_await drop(std::move(ended), stop_at_once());
+  Expected<> outcome = co_await drop(std::move(ended), stop_at_once());
   const Batch batch = window_->begin_batch();
   for (std::size_t i = 0; i < groups.size(); ++i) {
     if (table->find(groups[i]).node) continue;
     const placement::NewReplica* const replica = placed.empty() ? nullptr : &placed[i];
-    const Outcome failure = co_await start(groups[i], batch, replica);
-    keep_first(outcome, failure);
-    if (failure && failure->error == errc::stopped) break;
+    const Expected<> done = co_await start(groups[i], batch, replica);
+    keep_first(outcome, done);
+    if (!done && done.error().error == errc::stopped) break;
   }
-  const Outcome failure = co_await window_->finish(*batch, setup.start_timeout, process);
-  keep_first(outcome, failure);
+  keep_first(outcome, co_await window_->finish(*batch, setup.start_timeout, process));
   co_return outcome;
 }
 
-Outcome LocalGroups::make_parts(GroupId group, const placement::NewReplica* placed, Process::Parts& parts,
-                                bool& has_own_preference) {
-  if (Outcome failure = records.settle(group)) return failure;
+Expected<> LocalGroups::make_parts(GroupId group, const placement::NewReplica* placed, Process::Parts& parts,
+                                   bool& has_own_preference) {
+  if (auto done = records.settle(group); !done) return done;
   const bool is_new = store.replicas_of(group).empty();
   const std::vector<SetAside::Item> aside = records.set_aside().items_of(group);
   const auto in_the_way = [&] {
@@ -288,10 +284,14 @@ Outcome LocalGroups::make_parts(GroupId group, const placement::NewReplica* plac
   return {};
 }
 
-Task<Outcome> LocalGroups::start(GroupId group, Batch batch, const placement::NewReplica* placed) {
+Task<Expected<>> LocalGroups::start(GroupId group, Batch batch, const placement::NewReplica* placed) {
   Process::Parts parts;
   bool has_own_preference = false;
-  if (Outcome failure = make_parts(group, placed, parts, has_own_preference)) co_return failure;
+  if (auto done = make_parts(group, placed, parts, has_own_preference); !done) co_return done;
+  // A hold also binds a cluster whose placement has begun before any group could tell of that hold.
+  const bool may_begin_higher = is_placed_ && parts.options.bootstrap && !parts.options.hold_versions;
+  const std::uint32_t known_version =
+      may_begin_higher ? known_cluster_version(*parts.options.bootstrap) : kOldestClusterVersion;
   std::unique_lock options_lock(options_mutex_);
   base::overlay(changed_options_, parts.options);
   const Duration leader_patience = parts.options.core.election_timeout / 2;
@@ -299,12 +299,12 @@ Task<Outcome> LocalGroups::start(GroupId group, Batch batch, const placement::Ne
   const bool is_unverified = (is_opening_ && is_placed_) || (placed != nullptr && placed->is_unverified);
   node::Provenance provenance{placed != nullptr ? placed->founder : Incarnation{}, is_unverified,
                               is_placed_ ? protocol::Judging::proofs : protocol::Judging::all};
+  provenance.known_cluster_version = known_version;
   if (placed != nullptr || (is_opening_ && is_placed_)) provenance.allowed_history.founder.reset();
   // An operator who has deleted the file of the group in `founded` wants to bootstrap it anew.
   if (parts.options.cluster_exists) provenance.tombstone = records.tombstone_of(group).within(provenance.founder);
-  std::string reason;
-  Result<Replica> replica = process.make_node(std::move(parts), reason);
-  if (!replica) co_return refusal_of(group, replica.error(), reason);
+  Expected<Replica> replica = process.make_node(std::move(parts));
+  if (!replica) co_return refusal_of(group, replica.error().error, replica.error().reason);
   replica->has_own_preference = has_own_preference;
   if (has_own_preference || placed == nullptr || placed->leader == NodeId{}) replica->own_leader = first_leader;
   replica->node->set_provenance(provenance);
@@ -312,7 +312,7 @@ Task<Outcome> LocalGroups::start(GroupId group, Batch batch, const placement::Ne
   table->add(*replica);
   options_lock.unlock();
   const bool has_begun = co_await window_->start(*replica->node, leader_patience, batch);
-  co_return has_begun ? Outcome() : stop_failure();
+  co_return has_begun ? Expected<>() : stop_failure();
 }
 
 void LocalGroups::prefer(GroupId group, NodeId leader, const std::vector<NodeId>& in_maintenance) {
@@ -335,7 +335,7 @@ bool LocalGroups::holds_versions() const {
   });
 }
 
-Task<Outcome> LocalGroups::check_options(std::vector<GroupId> groups) {
+Task<Expected<>> LocalGroups::check_options(std::vector<GroupId> groups) {
   std::unique_lock lock(options_mutex_);
   const LiveOptions changed = changed_options_;
   lock.unlock();
@@ -344,26 +344,26 @@ Task<Outcome> LocalGroups::check_options(std::vector<GroupId> groups) {
     NodeOptions options = options_of(group, setup, {false, true, &placed}).node;
     base::overlay(changed, options);
     if (const std::string objection = validate(options); !objection.empty()) {
-      co_return Failure{errc::invalid_options,
-                        fmt::format("group {} would have invalid options: {}", group.value, objection)};
+      co_return failed(errc::invalid_options,
+                       fmt::format("group {} would have invalid options: {}", group.value, objection));
     }
   }
-  co_return std::nullopt;
+  co_return {};
 }
 
-Outcome LocalGroups::set_options(const LiveOptions& change, const std::function<void(const Replica&)>& apply) {
+Expected<> LocalGroups::set_options(const LiveOptions& change, const std::function<void(const Replica&)>& apply) {
   std::vector<Replica> replicas;  // end after the lock
   const std::lock_guard lock(options_mutex_);
   replicas = table->contents().replicas;
   LiveOptions changed = changed_options_;
   base::overlay(change, changed);
   if (const std::string objection = replicas.empty() ? objection_without_groups(changed) : ""; !objection.empty()) {
-    return Failure{errc::invalid_options, objection};
+    return failed(errc::invalid_options, objection);
   }
   for (const Replica& replica : replicas) {
     const std::string objection = replica.node->objection_to(change);
     if (objection.empty()) continue;
-    return Failure{errc::invalid_options, fmt::format("group {}: {}", replica.group.value, objection)};
+    return failed(errc::invalid_options, fmt::format("group {}: {}", replica.group.value, objection));
   }
   changed_options_ = changed;
   std::for_each(replicas.begin(), replicas.end(), apply);

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "base/runtime.hpp"
+#include "host/failures.hpp"
 #include "host/group_table.hpp"
-#include "host/outcome.hpp"
 #include "node/budget/shared_budget.hpp"
 #include "node/space/shared_space.hpp"
 #include "storage/shared/shared_log.hpp"
@@ -21,6 +21,10 @@
 namespace libraft::hosting {
 
 class LogFolders;
+
+/// The maximum number of groups that open their storage and restore their state at the same time. With 128, many of
+/// their writes and votes share a sync.
+inline constexpr std::size_t kStartsMax = 128;
 
 /// Thread-safe.
 struct Process {
@@ -47,19 +51,19 @@ struct Process {
   /// Watches the logs for stalls, until close().
   virtual void watch(std::shared_ptr<GroupTable> table, std::shared_ptr<const LogFolders> logs) = 0;
 
-  [[nodiscard]] virtual Outcome listen() = 0;
+  [[nodiscard]] virtual Expected<> listen() = 0;
   /// Returns the transport between hosts.
   [[nodiscard]] virtual std::unique_ptr<Transport> transport() = 0;
   /// Connects to a host once. `done` gets errc::identity_mismatch if another one answers, and errc::timeout if none
   /// does. It may run on any thread, inside the call, or never.
-  virtual void probe(const Peer& host, std::function<void(Outcome)> done) = 0;
+  virtual void probe(const Peer& host, std::function<void(Expected<>)> done) = 0;
 
-  /// After an error, `reason` says why.
-  [[nodiscard]] virtual Result<Replica> make_node(Parts parts, std::string& reason) = 0;
+  [[nodiscard]] virtual Expected<Replica> make_node(Parts parts) = 0;
   /// The replica of the user has been asked to stop.
   virtual void on_stopping(GroupId group) = 0;
   virtual void on_stopped(GroupId group) = 0;
   virtual void adjust_placement(NodeOptions& /*options*/) {}
+  [[nodiscard]] virtual std::size_t starts_max() const { return kStartsMax; }
 
   [[nodiscard]] virtual std::size_t workers() const = 0;
   /// Both runtimes live as long as the process.

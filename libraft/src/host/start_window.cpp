@@ -1,7 +1,5 @@
 #include "host/start_window.hpp"
 
-#include "base/memory/retry.hpp"
-
 #include <fmt/format.h>
 
 namespace libraft::hosting {
@@ -10,7 +8,7 @@ struct StartWindow::Batch {
   std::uint64_t timeouts_before = 0;
   std::size_t starting = 0;
   std::size_t started = 0;
-  std::optional<Failure> failure;
+  Expected<> outcome;
 };
 
 std::shared_ptr<StartWindow::Batch> StartWindow::begin_batch() {
@@ -26,8 +24,8 @@ task::Task<bool> StartWindow::start(node::Node& node, Duration leader_patience, 
     {
       const std::lock_guard lock(mutex_);
       if (is_closed_) co_return false;
-      const bool may_elect = without_leader_ < budget_.elections_max || timeouts_ != batch->timeouts_before;
-      if (starting_ < budget_.starts_max && may_elect) {
+      const bool may_elect = without_leader_ < elections_max_ || timeouts_ != batch->timeouts_before;
+      if (starting_ < starts_max_ && may_elect) {
         ++starting_;
         ++without_leader_;
         ++batch->starting;
@@ -39,16 +37,15 @@ task::Task<bool> StartWindow::start(node::Node& node, Duration leader_patience, 
   // The node still exists in this completion, because that of its stop runs later.
   const auto on_end = [self = shared_from_this(), &node, leader_patience, batch](std::error_code error) {
     const auto on_leader = [self](std::error_code none, NodeId) { self->on_election_ended(none); };
-    base::with_retries(
-        [&] { node.wait_leader(leader_patience, detail::make_completion<std::error_code, NodeId>(on_leader)); });
-    base::with_retries([&] { self->on_started(node, error, *batch); });
+    node.wait_leader(leader_patience, detail::make_completion<std::error_code, NodeId>(on_leader));
+    self->on_started(node, error, *batch);
   };
   node.detach_start_without_space();
   node.start(detail::make_completion<std::error_code>(on_end));
   co_return true;
 }
 
-task::Task<Outcome> StartWindow::finish(const Batch& batch, Duration timeout, const Process& clock) {
+task::Task<Expected<>> StartWindow::finish(const Batch& batch, Duration timeout, const Process& clock) {
   const TimePoint deadline = node::deadline_after(clock.now(), timeout);
   while (true) {
     const task::Future<task::Done> changed = changed_.next();
@@ -59,9 +56,9 @@ task::Task<Outcome> StartWindow::finish(const Batch& batch, Duration timeout, co
     co_await changed.within(time_left(deadline, clock.now()));
   }
   const std::lock_guard lock(mutex_);
-  if (batch.failure || batch.starting == 0) co_return batch.failure;
+  if (!batch.outcome || batch.starting == 0) co_return batch.outcome;
   if (is_closed_) co_return stop_failure();
-  co_return Failure{errc::timeout, fmt::format("{} of the groups are still starting", batch.starting)};
+  co_return failed(errc::timeout, fmt::format("{} of the groups are still starting", batch.starting));
 }
 
 std::size_t StartWindow::started(const Batch& batch) {
@@ -77,11 +74,11 @@ void StartWindow::close() {
 
 void StartWindow::on_started(const node::Node& node, std::error_code error, Batch& batch) {
   const std::lock_guard lock(mutex_);
-  if (error && !batch.failure) {
+  if (error && batch.outcome.has_value()) {
     const Status status = node.status();
     std::string why = status.failure ? status.failure->reason : error.message();
     if (error == errc::no_space && !status.failure) why = "the disk is full. The group starts when there is space";
-    batch.failure = Failure{error, fmt::format("group {} did not start: {}", status.identity.group.value, why)};
+    batch.outcome = failed(error, fmt::format("group {} did not start: {}", status.identity.group.value, why));
   }
   --starting_;
   --batch.starting;

@@ -1,7 +1,7 @@
 // StartWindow: starts the groups of a host in waves, so that their elections do not overload the hosts.
 #pragma once
 
-#include "host/outcome.hpp"
+#include "host/failures.hpp"
 #include "host/process.hpp"
 #include "node/node.hpp"
 #include "task/future.hpp"
@@ -15,7 +15,7 @@
 
 namespace libraft::hosting {
 
-/// Invariant: at most HostBudget::starts_max nodes are starting, apart from those that have found the disk full.
+/// Invariant: at most Process::starts_max() nodes are starting, apart from those that have found the disk full.
 /// Thread-safe.
 ///
 /// A node also waits while HostBudget::elections_max others have no leader yet. But if the other hosts are down, no
@@ -26,13 +26,14 @@ class StartWindow : public std::enable_shared_from_this<StartWindow> {
   /// The nodes of one call.
   struct Batch;
 
-  explicit StartWindow(const HostBudget& budget) : budget_(budget) {}
+  StartWindow(const HostBudget& budget, const Process& process)
+      : starts_max_(process.starts_max()), elections_max_(budget.elections_max) {}
 
   [[nodiscard]] std::shared_ptr<Batch> begin_batch();
   /// Waits for room, and begins to start `node`. Returns false after close(). Stop the node before you destroy it.
   [[nodiscard]] task::Task<bool> start(node::Node& node, Duration leader_patience, std::shared_ptr<Batch> batch);
   /// Waits until the nodes of `batch` have started. Returns the first failure.
-  [[nodiscard]] task::Task<Outcome> finish(const Batch& batch, Duration timeout, const Process& clock);
+  [[nodiscard]] task::Task<Expected<>> finish(const Batch& batch, Duration timeout, const Process& clock);
   /// Returns how many nodes of `batch` have ended their start.
   [[nodiscard]] std::size_t started(const Batch& batch);
   /// Ends all waiting.
@@ -42,7 +43,8 @@ class StartWindow : public std::enable_shared_from_this<StartWindow> {
   void on_started(const node::Node& node, std::error_code error, Batch& batch);
   void on_election_ended(std::error_code error);
 
-  const HostBudget budget_;
+  const std::size_t starts_max_;
+  const std::size_t elections_max_;
   std::mutex mutex_;
   task::Signal changed_;
   // Guarded by mutex_, like the batches:

@@ -1,6 +1,7 @@
 // Host: what the placer needs from the host that it runs in.
 #pragma once
 
+#include "base/expected.hpp"
 #include "placement/agent.hpp"
 #include "placement/life.hpp"
 #include "placement/reports.hpp"
@@ -17,9 +18,6 @@
 #include <vector>
 
 namespace libraft::placement {
-
-/// The first failure of a call, or nullopt.
-using Outcome = std::optional<Failure>;
 
 /// Thread-safe. The tasks run one at a time.
 struct Host : routing::Replicas {
@@ -39,14 +37,14 @@ struct Host : routing::Replicas {
   [[nodiscard]] virtual Measurement measure() = 0;
   /// Carries out the removals, recoveries, admissions, histories, creations, preferences, holds and addresses, and
   /// forgets groups. Keeps the removals that are complete, and drops the creations if any has failed.
-  [[nodiscard]] virtual task::Task<Outcome> change_replicas(Steps& steps) = 0;
+  [[nodiscard]] virtual task::Task<Expected<>> change_replicas(Steps& steps) = 0;
   /// Ends the node of the placement group, if there is one, and starts another. Unless `step` only opens it, the groups
   /// that stop_groups() has stopped start again.
-  [[nodiscard]] virtual task::Task<Outcome> open_placement(LifeStep step, NodeOptions options,
-                                                           std::unique_ptr<StateMachine> machine) = 0;
+  [[nodiscard]] virtual task::Task<Expected<>> open_placement(LifeStep step, NodeOptions options,
+                                                              std::unique_ptr<StateMachine> machine) = 0;
   // See LifeStep::Kind.
-  [[nodiscard]] virtual task::Task<Outcome> stop_groups() = 0;
-  [[nodiscard]] virtual task::Task<Outcome> retire() = 0;
+  [[nodiscard]] virtual task::Task<Expected<>> stop_groups() = 0;
+  [[nodiscard]] virtual task::Task<Expected<>> retire() = 0;
   virtual void log(LogLevel level, const std::string& line) = 0;
 
  protected:

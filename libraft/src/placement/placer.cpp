@@ -2,6 +2,7 @@
 #include "placement/placer.hpp"
 
 #include "base/overloaded.hpp"
+#include "core/members.hpp"
 #include "placement/map/map_codec.hpp"
 #include "placement/planner/planner.hpp"
 
@@ -84,8 +85,8 @@ void Placer::ask(Asked asked) {
   Input input(std::move(asked));
   if (postbox_->put(std::move(input))) return;
   --operations_open_;
-  std::get<Asked>(input).done(
-      Failure{errc::stopped, "the host has stopped"});  // NOLINT(bugprone-use-after-move): not taken
+  // NOLINTNEXTLINE(bugprone-use-after-move): the postbox has not taken it
+  std::get<Asked>(input).done(failed(errc::stopped, "the host has stopped"));
 }
 
 void Placer::close() {
@@ -122,18 +123,42 @@ bool Placer::is_founding(GroupId group) const {
   });
 }
 
+/// The placement group rises only when all its members support and allow that, and no host can go back afterwards. A
+/// host that was added later has proved its support by joining, because it has read the map for that.
+std::uint32_t Placer::known_cluster_version(const Configuration& first) const {
+  const Status own = status_of(routing::kPlacementGroup).value_or(Status());
+  const std::shared_ptr<const ClusterMap> map = map_->copy();
+  const auto is_proved = [&](NodeId host) {
+    return core::is_member(own.configuration, host) && map->find(host) != nullptr && map->find(host)->has_joined;
+  };
+  if (!std::ranges::all_of(core::members(first), is_proved)) return kOldestClusterVersion;
+  return std::max(own.versions.cluster, kOldestClusterVersion);
+}
+
 // Inputs.
 
-void Placer::on_posted() noexcept {
-  base::Retrying<std::vector, Input> taken;
-  postbox_->take(taken);
-  for (Input& input : taken) base::with_retries([&] { handle(input); });
+void Placer::on_posted() {
+  postbox_->take(taken_);
+  for (Input& input : taken_) handle(input);
+  taken_.clear();
   arm();
+}
+
+/// Nothing tells how far the round has come, so the placer ends as at a stop. The groups go on.
+void Placer::on_exception() {
+  host_.log(LogLevel::error, "the placement has failed. Restart this host: " + node::failure_by_exception().reason);
+  postbox_->close();
+  for (Input& input : std::exchange(taken_, {})) {
+    if (auto* const asked = std::get_if<Asked>(&input); asked != nullptr && asked->done)
+      asked_.push_back(std::move(*asked));
+  }
+  Input closed = Closed{};
+  handle(closed);
 }
 
 void Placer::handle(Input& input) {
   std::visit(base::Overloaded{
-                 [this](Asked& asked) { on_asked(std::move(asked)); },
+                 [this](Asked& asked) { on_asked(std::exchange(asked, {})); },
                  [this](Greeted& greeted) { on_greeted(greeted); },
                  [this](Confronted& confronted) { on_confronted(confronted); },
                  [this](routing::Hosts& hosts) {
@@ -143,7 +168,7 @@ void Placer::handle(Input& input) {
                  },
                  [this](MapChanged&) { hurry(); },
                  [this](MapRead& read) { on_read(read.error); },
-                 [this](Worked& worked) { on_worked(std::move(worked.failure)); },
+                 [this](Worked& worked) { on_worked(std::move(worked.outcome)); },
                  [this](StepEnded& step) {
                    if (step.confirmed != GroupId{}) agent_.on_confirmed(step.confirmed);
                    if (--round_->steps_open == 0) end_round();
@@ -152,14 +177,14 @@ void Placer::handle(Input& input) {
              },
              input);
   stage_ = life_.stage();
-  if (is_closed_) end_calls([](const Asked&) { return Outcome(Failure{errc::interrupted, "the host has stopped"}); });
+  if (is_closed_) end_calls([](const Asked&) { return Expected<>(failed(errc::interrupted, "the host has stopped")); });
 }
 
 void Placer::on_asked(Asked asked) {
   const bool is_repeat = !asked.operation && asked.step.founder == channel_.founder() && !life_.is_leaving();
   if (is_repeat) {
     --operations_open_;
-    return asked.done(std::nullopt);
+    return asked.done({});
   }
   if (asked.step.kind == LifeStep::Kind::give_way) life_.give_way(channel_.founder(), asked.step.founder);
   asked_.push_back(std::move(asked));
@@ -167,14 +192,13 @@ void Placer::on_asked(Asked asked) {
   hurry();
 }
 
-void Placer::on_timer() noexcept {
+void Placer::on_timer() {
   const TimePoint now = runtime_.now();
-  base::with_retries([&] {
-    end_calls([&](const Asked& asked) {
-      return now < asked.deadline ? std::nullopt : std::optional<Outcome>(failure_at_deadline(asked));
-    });
-    if (!round_ && !is_closed_ && now >= std::max(round_at_, rest_until_)) begin_round();
+  end_calls([&](const Asked& asked) -> std::optional<Expected<>> {
+    if (now < asked.deadline) return std::nullopt;
+    return Expected<>(std::unexpect, failure_at_deadline(asked));
   });
+  if (!round_ && !is_closed_ && now >= std::max(round_at_, rest_until_)) begin_round();
   stage_ = life_.stage();
   arm();
 }
@@ -248,11 +272,11 @@ void Placer::begin_work() {
   for (const auto& [host, is_reachable] : hosts_) {
     if (!is_reachable) round_->unreachable.insert(host);
   }
-  const auto on_done = [postbox = postbox_](Outcome failure) { postbox->put(Worked{std::move(failure)}); };
-  base::with_retries([&] { tasks_.spawn(work(), on_done, [on_done] { on_done(node::failure_by_exception()); }); });
+  const auto on_done = [postbox = postbox_](Expected<> done) { postbox->put(Worked{std::move(done)}); };
+  tasks_.spawn(work(), on_done, [on_done] { on_done(std::unexpected(node::failure_by_exception())); });
 }
 
-task::Task<Outcome> Placer::work() {
+task::Task<Expected<>> Placer::work() {
   if (!round_->step) return reconcile();
   if (round_->step->kind == LifeStep::Kind::stop_groups) return host_.stop_groups();
   if (round_->step->kind == LifeStep::Kind::retire) return host_.retire();
@@ -283,7 +307,7 @@ Steps Placer::decide(const ClusterMap& map) {
                              round_->has_swept, round_->unreachable, is_placement_new_});
 }
 
-task::Task<Outcome> Placer::reconcile() {
+task::Task<Expected<>> Placer::reconcile() {
   const std::shared_ptr<const ClusterMap> map = map_->copy();
   const bool are_groups_open = are_groups_open_;
   Steps steps = are_groups_open ? decide(*map) : Steps();
@@ -291,27 +315,25 @@ task::Task<Outcome> Placer::reconcile() {
   may_be_founding_ = std::any_of(unsettled.begin(), unsettled.end(),
                                  [&map](GroupId id) { return map->find(id)->state == GroupEntry::State::founding; });
   const std::size_t creations = steps.creations.size();
-  Outcome failure;
-  if (are_groups_open) failure = co_await host_.change_replicas(steps);
+  Expected<> done;
+  if (are_groups_open) done = co_await host_.change_replicas(steps);
   for (const Removal& removal : steps.removals) {
     if (removal.revision != LogIndex{})
       steps.commands.emplace_back(LeaveGroup{removal.group, removal.revision, setup_.self.host});
   }
   if (are_groups_open && steps.creations.size() == creations && !map->hosts.empty()) has_synced_ = true;
-  if (!steps.removals.empty() || !steps.creations.empty() || (!failure && !steps.recoveries.empty()))
+  if (!steps.removals.empty() || !steps.creations.empty() || (done && !steps.recoveries.empty()))
     steps.is_waiting = true;
 
   const Status own = status_of(routing::kPlacementGroup).value_or(Status());
   if (own.role == Role::leader) lead(*map, own, steps);
   const Measurement measured = round_->has_swept ? host_.measure() : Measurement{capacity_bytes_, {}};
   capacity_bytes_ = measured.capacity_bytes;
-  if (are_groups_open) reports_.add_to(steps, *map, measured, failure ? failure->reason : "", round_->begun_at);
+  if (are_groups_open) reports_.add_to(steps, *map, measured, done ? "" : done.error().reason, round_->begun_at);
   reports_.add_loading(steps, *map, host_.loaded(), round_->begun_at);
-  round_->version = own.versions.state_machine;
-  std::erase_if(steps.commands, [this](const Command& command) { return version_for(command) > round_->version; });
   round_->map = map;
   round_->steps = std::move(steps);
-  co_return failure;
+  co_return done;
 }
 
 void Placer::lead(const ClusterMap& map, const Status& own, Steps& steps) {
@@ -335,25 +357,18 @@ void Placer::lead(const ClusterMap& map, const Status& own, Steps& steps) {
   if (!steps.changes.empty() || own.configuration.goal) steps.is_waiting = true;
 }
 
-void Placer::on_worked(Outcome failure) {
+void Placer::on_worked(Expected<> outcome) {
   if (is_closed_) return;
-  round_->failure = std::move(failure);
+  round_->outcome = std::move(outcome);
   const TimePoint now = runtime_.now();
   // A host with thousands of groups spends at most a fifth of a processor on its rounds.
   if (round_->map) rest_until_ = now + std::min(timeout_ / 2, 4 * (now - read_at_));
-  base::with_retries([&] {
-    const std::string problem = round_->failure ? round_->failure->reason : "";
-    if (!problem.empty() && problem != last_problem_)
-      host_.log(LogLevel::error, "the placement is held up: " + problem);
-    last_problem_ = problem;
-    if (round_->map) advance_operations(round_->steps.commands);
-  });
-  if (round_->step) on_step_ended(*round_->step, round_->failure);
-  try {
-    carry_out(round_->steps);
-  } catch (const std::bad_alloc&) {
-    hurry(timeout_);  // the next round decides again
-  }
+  const std::string problem = round_->outcome ? "" : round_->outcome.error().reason;
+  if (!problem.empty() && problem != last_problem_) host_.log(LogLevel::error, "the placement is held up: " + problem);
+  last_problem_ = problem;
+  if (round_->map) advance_operations(round_->steps.commands);
+  if (round_->step) on_step_ended(*round_->step, round_->outcome);
+  carry_out(round_->steps);
   if (round_->steps_open == 0) end_round();
 }
 
@@ -361,7 +376,7 @@ void Placer::advance_operations(std::vector<Command>& commands) {
   for (auto asked = asked_.begin(); asked != asked_.end();) {
     Progress progress{"waiting for the placement group"};
     if (asked->is_in_round && asked->operation)
-      progress = advance(*asked->operation, *round_->map, round_->unreachable, round_->version);
+      progress = advance(*asked->operation, *round_->map, round_->unreachable);
     if (!progress.failure && !progress.waits_for.empty()) {
       std::move(progress.commands.begin(), progress.commands.end(), std::back_inserter(commands));
       if (progress.waits_for.find(last_problem_) == std::string::npos)
@@ -374,7 +389,7 @@ void Placer::advance_operations(std::vector<Command>& commands) {
     const Done done = std::move(asked->done);
     asked = asked_.erase(asked);
     --operations_open_;
-    done(std::move(progress.failure));
+    done(progress.failure ? std::unexpected(*std::move(progress.failure)) : Expected<>());
   }
 }
 
@@ -383,8 +398,8 @@ Failure Placer::failure_at_deadline(const Asked& asked) const {
   const std::shared_ptr<const ClusterMap> map = map_->copy();
   if (std::optional<Operation> operation = asked.operation;
       operation && asked.cancelled && map->cancelled > asked.cancelled) {
-    const Outcome failure = advance(*operation, *map).failure;
-    if (failure && failure->error == errc::cancelled) return *failure;
+    const std::optional<Failure> refusal = advance(*operation, *map).failure;
+    if (refusal && refusal->error == errc::cancelled) return *refusal;
   }
   return {errc::timeout, asked.waits_for.empty() ? "waiting for the placement group" : asked.waits_for};
 }
@@ -436,7 +451,7 @@ void Placer::carry_out(Steps& steps) {
 void Placer::end_round() {
   // A command that the map ignores comes again in each round, and each one causes the next round.
   if (!round_->steps.commands.empty()) rest_until_ = std::max(rest_until_, round_->begun_at + timeout_ / kBusyRounds);
-  // No change of the map tells of a new version, or of an election that a host in maintenance has won.
+  // No change of the map tells of each obstacle of a call, or of an election that a host in maintenance has won.
   const bool is_watchful = !asked_.empty() || contains(round_->steps.in_maintenance, setup_.self.host);
   if (round_->has_swept)
     sweep_at_ = round_->begun_at + (agent_.has_suspects() ? timeout_ / 2 : kIdleTimeouts * timeout_);
@@ -445,9 +460,9 @@ void Placer::end_round() {
   hurry(is_watchful ? timeout_ / 2 : kIdleTimeouts * timeout_);
 }
 
-void Placer::end_calls(const std::function<std::optional<Outcome>(const Asked&)>& result_of) {
+void Placer::end_calls(const std::function<std::optional<Expected<>>(const Asked&)>& result_of) {
   for (auto asked = asked_.begin(); asked != asked_.end();) {
-    std::optional<Outcome> result = result_of(*asked);
+    std::optional<Expected<>> result = result_of(*asked);
     if (!result) {
       ++asked;
       continue;
@@ -460,15 +475,15 @@ void Placer::end_calls(const std::function<std::optional<Outcome>(const Asked&)>
 }
 
 void Placer::refuse_calls() {
-  end_calls([this](const Asked& asked) -> std::optional<Outcome> {
+  end_calls([this](const Asked& asked) -> std::optional<Expected<>> {
     if (life_.stage() == Life::Stage::stopped) {
       if (asked.step.kind == LifeStep::Kind::give_way) return std::nullopt;
-      return Failure{errc::invalid_argument, advice_on_stranger(strangers().front().host, Reaction::stop)};
+      return failed(errc::invalid_argument, advice_on_stranger(strangers().front().host, Reaction::stop));
     }
     // The host that has asked for its own removal may not see it in the map.
     const Remove* const removal = asked.operation ? std::get_if<Remove>(&*asked.operation) : nullptr;
-    if (removal != nullptr && removal->host == setup_.self.host) return Outcome();
-    return Failure{errc::stopped, "the cluster has removed this host"};
+    if (removal != nullptr && removal->host == setup_.self.host) return Expected<>();
+    return failed(errc::stopped, "the cluster has removed this host");
   });
 }
 

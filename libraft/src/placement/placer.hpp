@@ -49,8 +49,7 @@ class LIBRAFT_EXPORT Placer {
     bool has_groups = false;                     ///< its log is not empty
     std::optional<Duration> replace_after = {};  ///< see HostSetup
   };
-  /// Gets nullopt after a success.
-  using Done = std::function<void(std::optional<Failure>)>;
+  using Done = std::function<void(Expected<>)>;
 
   struct Met {
     NodeId host;
@@ -93,6 +92,8 @@ class LIBRAFT_EXPORT Placer {
   /// Returns true if the map names no history of this new group yet. Its empty replica follows any leader that reaches
   /// it, even that of a stranger, and so must not serve.
   [[nodiscard]] bool is_founding(GroupId group) const;
+  /// Returns the cluster version at which a group with these first members may begin without their answers.
+  [[nodiscard]] std::uint32_t known_cluster_version(const Configuration& first) const;
   /// Returns true if the host has started empty, and has yet to create the replicas that the map lists for it.
   [[nodiscard]] bool lacks_groups() const { return is_in_use() && !has_synced_ && !setup_.has_groups; }
   [[nodiscard]] bool is_in_use() const { return stage_ != Life::Stage::unused; }
@@ -125,7 +126,7 @@ class LIBRAFT_EXPORT Placer {
   };
   struct MapChanged {};
   struct Worked {
-    Outcome failure;
+    Expected<> outcome;
   };
   struct MapRead {
     std::error_code error;
@@ -143,10 +144,9 @@ class LIBRAFT_EXPORT Placer {
     std::optional<LifeStep> step = {};  ///< takes the place of the usual work
     NodeOptions options = {};           ///< for that step
     std::shared_ptr<const ClusterMap> map = {};
-    std::uint32_t version = 0;  ///< see kPlacementVersion
     std::set<NodeId> unreachable = {};
     Steps steps = {};
-    std::optional<Failure> failure = {};
+    Expected<> outcome = {};
     bool is_sweep_due = false;
     bool has_swept = false;
     std::size_t steps_open = 0;
@@ -154,8 +154,9 @@ class LIBRAFT_EXPORT Placer {
 
   // placer.cpp: inputs, rounds and operations.
   void ask(Asked asked);
-  void on_posted() noexcept;
-  void on_timer() noexcept;
+  void on_posted();
+  void on_timer();
+  void on_exception();
   void handle(Input& input);
   void on_asked(Asked asked);
   void hurry(Duration pause = {});
@@ -163,24 +164,24 @@ class LIBRAFT_EXPORT Placer {
   void begin_round();
   void on_read(std::error_code error);
   void begin_work();
-  [[nodiscard]] task::Task<Outcome> work();
-  [[nodiscard]] task::Task<Outcome> reconcile();
+  [[nodiscard]] task::Task<Expected<>> work();
+  [[nodiscard]] task::Task<Expected<>> reconcile();
   [[nodiscard]] Steps decide(const ClusterMap& map);
   void lead(const ClusterMap& map, const Status& own, Steps& steps);
   [[nodiscard]] std::optional<Agent::Seen> look_at(GroupId group) const;
-  void on_worked(Outcome failure);
+  void on_worked(Expected<> outcome);
   void carry_out(Steps& steps);
   void advance_operations(std::vector<Command>& commands);
   [[nodiscard]] Failure failure_at_deadline(const Asked& asked) const;
   void end_round();
   /// Ends each call for which `result_of` has a value.
-  void end_calls(const std::function<std::optional<Outcome>(const Asked&)>& result_of);
+  void end_calls(const std::function<std::optional<Expected<>>(const Asked&)>& result_of);
   /// Ends the calls of a host that no longer serves.
   void refuse_calls();
 
   // placer_node.cpp: the life of the node of the placement group.
   [[nodiscard]] std::optional<LifeStep> step_for(const std::optional<Status>& own);
-  void on_step_ended(const LifeStep& step, const Outcome& failure);
+  void on_step_ended(const LifeStep& step, const Expected<>& outcome);
   [[nodiscard]] NodeOptions own_options() const;
   [[nodiscard]] host_rpc::Hello hello_for(NodeId host, const std::optional<Status>& own) const;
   void greet(const std::optional<Status>& own);
@@ -197,8 +198,8 @@ class LIBRAFT_EXPORT Placer {
   task::TaskGroup& tasks_;
   Host& host_;
   routing::Channel& channel_;
-  routing::MemberJob<Placer, &Placer::on_posted> posted_job_{*this};
-  routing::MemberJob<Placer, &Placer::on_timer> timer_job_{*this};
+  routing::MemberJob<Placer, &Placer::on_posted, &Placer::on_exception> posted_job_{*this};
+  routing::MemberJob<Placer, &Placer::on_timer, &Placer::on_exception> timer_job_{*this};
   const std::shared_ptr<routing::Postbox<Input>> postbox_;
   const std::shared_ptr<SharedMap> map_;
   Life life_{setup_.start};
@@ -215,6 +216,7 @@ class LIBRAFT_EXPORT Placer {
   std::uint64_t capacity_bytes_ = 0;  // as of the last sweep
   HostWatch watch_;
   std::set<NodeId> dead_;  // so that each is logged once
+  std::vector<Input> taken_;
   std::list<Asked> asked_;
   routing::Hosts hosts_;
   std::optional<Round> round_;

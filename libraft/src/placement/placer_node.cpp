@@ -39,15 +39,15 @@ std::optional<LifeStep> Placer::step_for(const std::optional<Status>& own) {
   return step && step->kind == LifeStep::Kind::open && runtime_.now() < open_at_ ? std::nullopt : step;
 }
 
-void Placer::on_step_ended(const LifeStep& step, const Outcome& failure) {
+void Placer::on_step_ended(const LifeStep& step, const Expected<>& outcome) {
   using Kind = LifeStep::Kind;
-  life_.on_step_ended(step, !failure);
+  life_.on_step_ended(step, outcome.has_value());
   stage_ = life_.stage();
-  hurry(failure ? timeout_ : Duration());
+  hurry(outcome ? Duration() : timeout_);
   if (step.kind == Kind::retire) publish_founder();
   if (step.kind == Kind::stop_groups || step.kind == Kind::retire) return refuse_calls();
   open_at_ = runtime_.now() + kReopenTimeouts * timeout_;
-  if (step.kind != Kind::open && !failure) {
+  if (step.kind != Kind::open && outcome.has_value()) {
     is_placement_new_ = true;
     channel_.set_founder(step.founder);
     const std::lock_guard lock(strangers_mutex_);
@@ -57,15 +57,15 @@ void Placer::on_step_ended(const LifeStep& step, const Outcome& failure) {
   if (step.kind != Kind::give_way && step.kind != Kind::recover) return;
   // Each other call was made for the history that has just been replaced. A deletion that was meant for a copy must not
   // reach the original.
-  end_calls([&](const Asked& asked) -> std::optional<Outcome> {
-    if (!asked.operation && asked.step == step) return failure;
+  end_calls([&](const Asked& asked) -> std::optional<Expected<>> {
+    if (!asked.operation && asked.step == step) return outcome;
     if (asked.step.kind == Kind::give_way) return std::nullopt;
     if (step.kind == Kind::recover) {
       if (asked.operation) return std::nullopt;
-      return Failure{errc::cancelled, "another recovery of the placement has come first"};
+      return failed(errc::cancelled, "another recovery of the placement has come first");
     }
     if (asked.operation && std::holds_alternative<Refresh>(*asked.operation)) return std::nullopt;
-    return Failure{errc::cancelled, "this host has left its placement for that of another cluster"};
+    return failed(errc::cancelled, "this host has left its placement for that of another cluster");
   });
 }
 
@@ -160,7 +160,7 @@ void Placer::on_greeted(const Greeted& greeted) {
   const std::optional<Status> own = status_of(routing::kPlacementGroup);
   if (life_.stage() == Life::Stage::removed) return;
   if (greeted.is_request && own) channel_.reply(greeted.route, hello_for(greeted.route.from, own));
-  // Release 0.11.0 names no founder. The old side of a recovery may have removed this host too, but at a lower index.
+  // The old side of a recovery may have removed this host too, but at a lower index.
   if (hello.is_removed && (!own || hello.commit >= own->commit)) {
     life_.on_removed();
     return hurry();

@@ -1,7 +1,5 @@
 #include "routing/channel.hpp"
 
-#include "base/memory/retry.hpp"
-
 #include <algorithm>
 #include <utility>
 
@@ -161,7 +159,7 @@ void Channel::peer_changed(NodeId peer, PeerEvent event) {
   const auto host = hosts_.find(peer);
   if (host == hosts_.end() || (event != PeerEvent::reachable && event != PeerEvent::unreachable)) return;
   host->second = event == PeerEvent::reachable;
-  base::with_retries([this] { listener_->on_hosts(hosts_); });
+  listener_->on_hosts(hosts_);
 }
 
 }  // namespace libraft::routing

@@ -21,8 +21,6 @@ namespace libraft::routing {
 /// The other hosts, and whether each can be reached. One counts as reachable until the transport denies it.
 using Hosts = std::map<NodeId, bool>;
 
-/// A host of an older release drops these messages, and the transport reports it as unreachable.
-///
 /// The channel answers from its start, but connects to nobody before its first use. Thread-safe.
 class LIBRAFT_EXPORT Channel final : private MessageSink {
  public:

@@ -47,15 +47,13 @@ class CommandQueue {
     const GroupId group = incoming.call.group;
     const auto found = calls_.find(group);
     if (found == calls_.end()) order_.push_back({group, now});
-    const std::size_t bytes = bytes_of(incoming);
+    bytes_ += bytes_of(incoming);
     base::borrow(found == calls_.end() ? calls_[group] : found->second).push_back(std::move(incoming));
-    bytes_ += bytes;
   }
   /// Returns the calls of the group that has waited longest.
   [[nodiscard]] std::vector<IncomingCall> take() {
     auto found = calls_.extract(order_.front().group);
     order_.pop_front();
-    if (!found) return {};  // add() has run out of memory
     for (const IncomingCall& each : found.mapped()) bytes_ -= bytes_of(each);
     return std::move(found.mapped());
   }

@@ -109,7 +109,7 @@ void body_fields(auto& io, MaybeConst<Hello> auto& hello) {
 
 void body_fields(auto& io, MaybeConst<Standing> auto& standing) {
   for (auto& founder : io.count(standing.ancestors, kBatchItemsMax, sizeof(Incarnation))) io.fixed(founder.value);
-  // Release 0.12.0 guesses from four further flags which side gives way. It guesses least if the other is "restored".
+  // The wire of release 0.13.0 has four further flags, which nobody reads.
   bool is_recovered = false;
   bool is_complete = false;
   bool is_restored = true;

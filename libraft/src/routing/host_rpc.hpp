@@ -20,18 +20,17 @@ namespace libraft::host_rpc {
 /// Asks a host to make a request on its replica of `group`.
 struct Call {
   enum class Kind : std::uint8_t {
-    /// Asks whether the replica serves. The result has its commit index, and from release 0.13.0 on its cluster version
-    /// in place of a term.
+    /// Asks whether the replica serves. The result has its commit index, and its cluster version in place of a term.
     locate,
     submit,
     query,
     local_query,
     bounded_query,
     /// Reads the feed from `since` on. The result has the next index, and the commands as its reply. If that index is
-    /// zero, the reader is up to date. Release 0.11.0 drops all Calls that contain this kind.
+    /// zero, the reader is up to date.
     feed,
-    ordered,  ///< a command of an OrderedClient; likewise dropped
-    routed,   ///< a command in a session of the router. Release 0.12.0 drops this kind and the next.
+    ordered,  ///< a command of an OrderedClient
+    routed,   ///< a command in a session of the router.
     release,  ///< has a protocol::Release as its data
   };
 
@@ -168,8 +167,7 @@ struct RecoveryResult {
   std::string reason;
 };
 
-/// The position of an alternative is its kind on the wire. Release 0.11.0 drops those after Hello, and release 0.12.0
-/// those from Poll on.
+/// The position of an alternative is its kind on the wire.
 using Body = std::variant<Calls, Answers, Hello, Standing, SurveyWanted, Survey, RecoveryWanted, RecoveryResult, Poll,
                           PollResult>;
 

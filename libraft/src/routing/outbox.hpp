@@ -31,10 +31,7 @@ class Outbox {
 
   void add(NodeId to, host_rpc::Call call) {
     const std::size_t bytes = call.data.size() + call.client.size() + kItemBytesMax;
-    const std::size_t release = call.kind >= host_rpc::Call::Kind::routed ? 2
-                                : call.kind >= host_rpc::Call::Kind::feed ? 1
-                                                                          : 0;
-    Batch<host_rpc::Call>& batch = calls_[{to, release}];
+    Batch<host_rpc::Call>& batch = calls_[to];
     if (batch.bytes + bytes > bytes_max_) send(to, batch);
     batch.items.push_back(std::move(call));
     batch.bytes += bytes;
@@ -62,7 +59,7 @@ class Outbox {
   void flush(std::uint64_t time_of_polls) {
     for (auto& [to, batch] : std::exchange(answers_, {})) send(to, batch);
     for (auto& [to, result] : std::exchange(poll_results_, {})) channel_.reply(request_of(to), std::move(result));
-    for (auto& [to, batch] : std::exchange(calls_, {})) send(to.first, batch);
+    for (auto& [to, batch] : std::exchange(calls_, {})) send(to, batch);
     for (auto& [to, calls] : std::exchange(polls_, {})) {
       do {
         const auto first =
@@ -102,8 +99,7 @@ class Outbox {
   Channel& channel_;
   const std::uint32_t router_;
   const std::size_t bytes_max_;
-  // By the release that has brought their kind, because an older one drops the whole message.
-  std::map<std::pair<NodeId, std::size_t>, Batch<host_rpc::Call>> calls_;
+  std::map<NodeId, Batch<host_rpc::Call>> calls_;
   std::map<Caller, Batch<host_rpc::Answer>> answers_;
   std::map<NodeId, std::vector<std::uint64_t>> polls_;
   std::vector<std::pair<Caller, host_rpc::PollResult>> poll_results_;

@@ -1,7 +1,6 @@
 // Postbox: brings items from any thread to the protocol lane of a runtime.
 #pragma once
 
-#include "base/memory/retry.hpp"
 #include "base/runtime.hpp"
 
 #include <cstddef>
@@ -29,9 +28,9 @@ class Postbox {
     return true;
   }
   /// `into` must be empty. Its memory serves the next items, unless it is left over from a burst.
-  void take(base::Retrying<std::vector, Item>& into) {
+  void take(std::vector<Item>& into) {
     const std::lock_guard lock(mutex_);
-    if (into.capacity() > kOversized * items_.size() + kKept) into = base::Retrying<std::vector, Item>();
+    if (into.capacity() > kOversized * items_.size() + kKept) into = std::vector<Item>();
     items_.swap(into);
   }
   /// The items that wait are still taken.
@@ -48,15 +47,21 @@ class Postbox {
   Job& job_;
   std::mutex mutex_;
   // By mutex_:
-  base::Retrying<std::vector, Item> items_;
+  std::vector<Item> items_;
   bool is_closed_ = false;
 };
 
-/// A Job that calls a member function.
-template <class Owner, void (Owner::*kFunction)() noexcept>
+/// A Job that calls a member function. `kOnException` runs in the catch block if that throws.
+template <class Owner, void (Owner::*kFunction)(), void (Owner::*kOnException)()>
 struct MemberJob final : Job {
   explicit MemberJob(Owner& object) : owner(object) {}
-  void run() noexcept override { (owner.*kFunction)(); }
+  void run() noexcept override {
+    try {
+      (owner.*kFunction)();
+    } catch (...) {
+      (owner.*kOnException)();
+    }
+  }
   Owner& owner;
 };
 

@@ -119,7 +119,7 @@ void Router::read_commands(GroupId group, LogIndex from, FeedOptions options, no
   const TimePoint wait_until = node::deadline_after(runtime_.now(), call.wait);
   auto decode = [pass_on = std::move(done)](std::error_code error, const Applied& result) mutable {
     if (error) return pass_on(error == errc::no_leader ? errc::not_caught_up : error, {});
-    auto commands = base::with_retries([&result] { return host_rpc::decode_feed(result.reply); });
+    auto commands = host_rpc::decode_feed(result.reply);
     commands ? pass_on({}, {*std::move(commands), result.index}) : pass_on(commands.error(), {});
   };
   admit({std::move(call), node::deadline_after(wait_until, kFeedPatiences * setup_.patience),
@@ -176,54 +176,65 @@ void Router::close() {
 
 // Turns.
 
-void Router::on_posted() noexcept {
+void Router::on_posted() {
   postbox_->take(taken_);
   now_ = runtime_.now();
-  for (Input& input : taken_) {
-    try {
-      handle(input);
-    } catch (const std::bad_alloc&) {
-      continue;  // as if a message was lost: the timer of the request repeats it
-    }
-  }
+  for (Input& input : taken_) handle(input);
   taken_.clear();
   end_turn();
 }
 
 void Router::handle(Input& input) {
-  std::visit(
-      base::Overloaded{
-          [&](Request& request) { begin(std::move(request)); },
-          [&](Called& called) {
-            for (host_rpc::Call& call : called.calls) on_call({called.caller, std::move(call)});
-          },
-          [&](Answered& answered) {
-            for (host_rpc::Answer& answer : answered.answers) on_answer(answered.host, answer);
-          },
-          [&](Polled& polled) { outbox_.add(polled.caller, result_of(polled.poll)); },
-          [&](PollAnswered& answered) { on_poll_result(answered.host, answered.result); },
-          [&](Drain& drain) {
-            busy_clients_.begin_drain();
-            if (drain.done) drains_.push_back(std::move(drain.done));
-          },
-          [&](Hosts& hosts) { on_hosts(std::move(hosts)); },
-          [&](Closed&) {
-            is_closed_ = true;
-            on_served();  // the results that have arrived
-            requests_.each([&](Request& open) { end(open, open.copies > 0 ? errc::interrupted : errc::stopped); });
-          },
-      },
-      input);
+  std::visit(base::Overloaded{
+                 [&](Request& request) { begin(std::move(request)); },
+                 [&](Called& called) {
+                   for (host_rpc::Call& call : called.calls) on_call({called.caller, std::move(call)});
+                 },
+                 [&](Answered& answered) {
+                   for (host_rpc::Answer& answer : answered.answers) on_answer(answered.host, answer);
+                 },
+                 [&](Polled& polled) { outbox_.add(polled.caller, result_of(polled.poll)); },
+                 [&](PollAnswered& answered) { on_poll_result(answered.host, answered.result); },
+                 [&](Drain& drain) {
+                   busy_clients_.begin_drain();
+                   if (drain.done) drains_.push_back(std::move(drain.done));
+                 },
+                 [&](Hosts& hosts) { on_hosts(std::move(hosts)); },
+                 [&](Closed&) {
+                   is_closed_ = true;
+                   on_served();  // the results that have arrived
+                   end_all();
+                 },
+             },
+             input);
 }
 
-void Router::on_timer() noexcept {
+void Router::on_timer() {
   now_ = runtime_.now();
   armed_ = kNever;
   const auto is_alive = [this](std::uint64_t id, TimePoint at) { return is_due_at(id, at); };
-  for (std::uint64_t id = 0; timers_.take_due(now_, is_alive, id);) {
-    base::with_retries([&] { on_due(*requests_.find(id)); });
-  }
+  for (std::uint64_t id = 0; timers_.take_due(now_, is_alive, id);) on_due(*requests_.find(id));
   end_turn();
+}
+
+/// Nothing tells how far the turn has come, so the router ends as at a stop.
+void Router::on_exception() {
+  setup_.on_failure(node::failure_by_exception());
+  served_->close();
+  postbox_->close();
+  is_closed_ = true;
+  answers_.clear();
+  for (Input& input : std::exchange(taken_, {})) {
+    if (auto* const request = std::get_if<Request>(&input); request != nullptr && request->done)
+      request->done(errc::stopped, {});
+    if (auto* const drain = std::get_if<Drain>(&input); drain != nullptr && drain->done) drain->done({});
+  }
+  end_all();
+  for (node::Completion<>& done : std::exchange(drains_, {})) done({});
+}
+
+void Router::end_all() {
+  requests_.each([this](Request& open) { end(open, open.copies > 0 ? errc::interrupted : errc::stopped); });
 }
 
 bool Router::is_due_at(std::uint64_t id, TimePoint at) {
@@ -240,8 +251,8 @@ void Router::end_turn() {
   }
   if (requests_.size() == 0) timers_.clear();
   requests_.shrink();
-  if (routes_.size() > 2 * routes_after_sweep_) base::with_retries([this] { forget_unused_routes(); });
-  base::with_retries([this] { outbox_.flush(static_cast<std::uint64_t>(time_of_polls().time_since_epoch().count())); });
+  if (routes_.size() > 2 * routes_after_sweep_) forget_unused_routes();
+  outbox_.flush(static_cast<std::uint64_t>(time_of_polls().time_since_epoch().count()));
   timers_.tidy(requests_.size(), [this](std::uint64_t id, TimePoint at) { return is_due_at(id, at); });
   const TimePoint due = std::min(timers_.next(), commands_due_);
   if (due < armed_) runtime_.arm(armed_ = due, timer_job_);

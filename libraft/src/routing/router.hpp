@@ -60,6 +60,7 @@ class LIBRAFT_EXPORT Router {
     std::function<Whereabouts(GroupId)> whereabouts;
     /// Returns how long a command waits for others of its group, while that many groups have some.
     std::function<Duration(std::size_t)> linger;
+    std::function<void(const Failure&)> on_failure;  ///< an exception has closed the router
   };
 
   Router(Setup setup, Runtime& runtime, Replicas& replicas, Channel& channel);
@@ -142,8 +143,7 @@ class LIBRAFT_EXPORT Router {
     TimePoint since_at = TimePoint::min();
     TimePoint answered_at = TimePoint::min();
     Sessions sessions;
-    /// Null until a replica has said that the group has kReleaseClusterVersion.
-    std::shared_ptr<node::OwnSessions> own;
+    std::shared_ptr<node::OwnSessions> own;  ///< null until a replica has answered a locate
     // No replica refuses an ordered command for its load, so the router bounds them.
     std::size_t ordered_bytes = 0;
     base::Queue<std::uint64_t> ordered_waiting;
@@ -184,8 +184,10 @@ class LIBRAFT_EXPORT Router {
                                  node::Completion<Applied> done) const;
   [[nodiscard]] std::shared_ptr<node::OwnSessions> own_sessions(GroupId group);
   void admit(Request&& request);
-  void on_posted() noexcept;
-  void on_timer() noexcept;
+  void on_posted();
+  void on_timer();
+  void on_exception();
+  void end_all();
   [[nodiscard]] bool is_due_at(std::uint64_t id, TimePoint at);
   void end_turn();
   void forget_unused_routes();
@@ -225,16 +227,16 @@ class LIBRAFT_EXPORT Router {
   /// All calls are for one group.
   void serve_all(std::span<IncomingCall> calls);
   void relay(const Caller& caller, const host_rpc::Call& call);
-  void on_served() noexcept;
+  void on_served();
   [[nodiscard]] host_rpc::PollResult result_of(const host_rpc::Poll& poll);
 
   const Setup setup_;
   Runtime& runtime_;
   Replicas& replicas_;
   Channel& channel_;
-  MemberJob<Router, &Router::on_posted> posted_job_{*this};
-  MemberJob<Router, &Router::on_timer> timer_job_{*this};
-  MemberJob<Router, &Router::on_served> served_job_{*this};
+  MemberJob<Router, &Router::on_posted, &Router::on_exception> posted_job_{*this};
+  MemberJob<Router, &Router::on_timer, &Router::on_exception> timer_job_{*this};
+  MemberJob<Router, &Router::on_served, &Router::on_exception> served_job_{*this};
   const std::shared_ptr<Postbox<Input>> postbox_;
   const std::shared_ptr<Postbox<Served>> served_;
   std::atomic<std::size_t> bytes_ = 0;
@@ -245,16 +247,16 @@ class LIBRAFT_EXPORT Router {
   std::size_t own_after_sweep_ = 0;
   std::uint64_t used_clients_ = 0;  // the highest number of a client in a forgotten group
 
-  base::Retrying<std::vector, Input> taken_;
-  base::Retrying<std::vector, Served> answers_;
+  std::vector<Input> taken_;
+  std::vector<Served> answers_;
   TimePoint now_;
   TimePoint armed_ = kNever;
   SlotMap<Request> requests_;
   base::Deadlines<std::uint64_t> timers_;
   std::unordered_map<GroupId, Route> routes_;
   std::size_t routes_after_sweep_ = 0;
-  std::uint64_t used_sequence_ = 0;                // the highest one in a forgotten route
-  base::Retrying<std::vector, GroupId> relieved_;  // groups whose ordered commands may have room again
+  std::uint64_t used_sequence_ = 0;  // the highest one in a forgotten route
+  std::vector<GroupId> relieved_;    // groups whose ordered commands may have room again
   Hosts hosts_;
   std::map<NodeId, Link> links_;
   std::unordered_map<std::uint64_t, Held> held_;  // by Call::id
@@ -263,7 +265,7 @@ class LIBRAFT_EXPORT Router {
   LingerTrial trial_;
   TimePoint commands_due_ = kNever;  // the next look at those that linger
   std::size_t of_users_ = 0;         // see Request::is_of_user()
-  base::Retrying<std::vector, node::Completion<>> drains_;
+  std::vector<node::Completion<>> drains_;
   bool is_closed_ = false;
 };
 

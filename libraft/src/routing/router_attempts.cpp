@@ -1,7 +1,6 @@
 // How a router takes a request from host to host, until one answers.
 #include "routing/router.hpp"
 
-#include "codec/writer.hpp"
 #include "node/client/repeats.hpp"
 
 #include <algorithm>
@@ -20,16 +19,12 @@ constexpr unsigned kPauseDoublingsMax = 5;
 
 void Router::begin(Request&& request) {
   request.wait_until = node::deadline_after(now_, request.call.wait);
-  const std::uint64_t id = base::with_retries([&] { return requests_.add(std::move(request)); });
+  const std::uint64_t id = requests_.add(std::move(request));
   Request& open = *requests_.find(id);
   open.call.id = id;
   if (open.is_of_user()) ++of_users_;
   if (is_closed_ || (busy_clients_.is_draining() && !open.is_of_client)) return end(open, errc::stopped);
-  base::with_retries([&] {
-    const bool is_own_release = open.call.kind == Kind::release && open.relayed_for == NodeId{};
-    if (is_own_release && !routes_[open.call.group].own) return end(open, errc::cluster_too_old);
-    open.is_pause || !enter_window(open) ? wait(open, Duration::max()) : advance(open);
-  });
+  open.is_pause || !enter_window(open) ? wait(open, Duration::max()) : advance(open);
 }
 
 void Router::advance(Request& request) {
@@ -124,29 +119,20 @@ Duration Router::patience_of(const Request& request) const {
 /// told its commit index.
 void Router::name(Request& request) {
   Route& route = routes_[request.call.group];
-  // A group of an older version is asked more often, so that the router learns of its rise.
-  if (route.since_at < now_ - (route.own ? kSinceAgeMax : 1) * setup_.patience) return;
+  if (route.since_at < now_ - kSinceAgeMax * setup_.patience) return;
   if (!request.name) request.name = route.sessions.begin(used_sequence_);
   host_rpc::Call& call = request.call;
   call.sequence = request.name->sequence;
   call.since = route.since;
-  if (route.own) {
-    if (request.name->was_idle) route.own->on_busy(node::OwnSessions::Kind::routed, request.name->session);
-    call.client = route.own->id_of(request.name->session);
-    call.kind = Kind::routed;
-    call.window = request.name->window;
-    return;
-  }
-  std::string client(1, '\0');
-  codec::Writer out(client);
-  out.fixed(setup_.origin);
-  out.varint(request.name->session);
-  call.client = std::move(client);
+  if (request.name->was_idle) route.own->on_busy(node::OwnSessions::Kind::routed, request.name->session);
+  call.client = route.own->id_of(request.name->session);
+  call.kind = Kind::routed;
+  call.window = request.name->window;
 }
 
 void Router::wait(Request& request, Duration time) {
   const TimePoint due_at = std::min(node::deadline_after(now_, time), request.deadline);
-  base::with_retries([&] { timers_.add(due_at, request.call.id); });
+  timers_.add(due_at, request.call.id);
   request.due_at = due_at;
 }
 
@@ -157,14 +143,18 @@ void Router::on_answer(NodeId host, host_rpc::Answer& answer) {
   const bool is_newest = answer.attempt == request.call.attempt && request.sent_at != kNever;
   if (const auto link = links_.find(host); link != links_.end())
     link->second.on_answer(now_, is_newest ? request.sent_at : TimePoint::min());
+  // The commands of a group wait until it has reached the floor, also if its replica has release 0.13.0.
+  if (answer.kind == Kind::locate && !answer.error && answer.result.term.value < kOldestClusterVersion) {
+    request.refusal = errc::cluster_too_old;
+    answer.error = errc::no_leader;
+  }
   if (answer.error) return on_refusal(request, answer);
   if (answer.kind == Kind::feed) return on_batch(request, answer);
   Route& route = routes_[request.call.group];
   route.host = is_reachable(answer.leader) ? answer.leader : host;
   route.answered_at = now_;
   route.is_relayed = answer.is_relayed && route.host == host;
-  if (answer.kind == Kind::locate && answer.result.term.value >= kReleaseClusterVersion && !route.own)
-    route.own = own_sessions(request.call.group);
+  if (answer.kind == Kind::locate && !route.own) route.own = own_sessions(request.call.group);
   // An index from a history that the group does not have, such as that of an old disk, must not stay for ever.
   if (answer.kind == Kind::locate || (route.own && answer.result.index >= route.since)) {
     route.since = answer.result.index;
@@ -212,7 +202,7 @@ void Router::end(Request& request, std::error_code error, Applied result) {
     Route& route = found->second;
     if (request.name) {
       const auto idle = route.sessions.end(*request.name, result.reply.size(), node::OwnSessions::kIdleBytesMin);
-      if (idle && route.own)
+      if (idle)
         route.own->on_idle(node::OwnSessions::Kind::routed, request.name->session, idle->sequence, idle->kept_bytes);
     }
     if (request.is_in_window) route.ordered_bytes -= request.bytes;

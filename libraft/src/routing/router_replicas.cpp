@@ -1,11 +1,9 @@
 // How a router serves the calls of all hosts on the replicas of its own.
 #include "routing/router.hpp"
 
-#include "base/exception_text.hpp"
 #include "routing/serve.hpp"
 
 #include <algorithm>
-#include <new>
 #include <utility>
 
 namespace libraft::routing {
@@ -21,7 +19,6 @@ void Router::on_call(IncomingCall&& incoming) {
   if (call.group == kPlacementGroup) return;
   const bool may_linger = is_command(call.kind) && call.timeout >= setup_.patience;
   ++held_.try_emplace(call.id, Held{call.group, call.accepts_stale_state(), now_}).first->second.copies;
-  const base::OnThrow guard([this] { held_.clear(); });
   may_linger ? commands_.add(std::move(incoming), now_) : serve_all({&incoming, 1});
 }
 
@@ -31,20 +28,16 @@ void Router::pass_commands_on() {
   const Duration linger =
       trial_.is_paused() ? Duration::zero() : std::min(setup_.linger(commands_.groups()), setup_.patience / 4);
   while (commands_.groups() != 0 && (now_ - commands_.since() >= linger || commands_.is_full())) {
-    try {
-      std::vector<IncomingCall> calls = commands_.take();
-      trial_.note(calls.size(), have_lingered && !calls.empty());
-      serve_all(calls);
-      base::recycle(calls);
-    } catch (const std::bad_alloc&) {
-      held_.clear();  // as if a message was lost
-    }
+    std::vector<IncomingCall> calls = commands_.take();
+    trial_.note(calls.size(), have_lingered);
+    serve_all(calls);
+    base::recycle(calls);
   }
   commands_due_ = commands_.groups() == 0 ? kNever : now_ + linger / kLooksInLinger + Duration(1);
 }
 
 void Router::serve_all(std::span<IncomingCall> calls) {
-  if (is_closed_ || calls.empty()) return;
+  if (is_closed_) return;
   std::vector<std::pair<const IncomingCall*, host_rpc::Answer>> known;
   const auto serve_on = [&](node::Node& node) {
     const NodeId leader = node.leader().value_or(NodeId{});
@@ -77,16 +70,12 @@ void Router::relay(const Caller& caller, const host_rpc::Call& call) {
          detail::make_completion<std::error_code, Applied>(std::move(done)), 0, caller.host});
 }
 
-void Router::on_served() noexcept {
+void Router::on_served() {
   served_->take(answers_);
   now_ = runtime_.now();
   for (auto& [caller, answer] : answers_) {
     if (const auto held = held_.find(answer.id); held != held_.end() && --held->second.copies == 0) held_.erase(held);
-    try {
-      caller.host == setup_.self ? on_answer(setup_.self, answer) : outbox_.add(caller, std::move(answer));
-    } catch (const std::bad_alloc&) {
-      continue;  // as if a message was lost: the timer of the request repeats it
-    }
+    caller.host == setup_.self ? on_answer(setup_.self, answer) : outbox_.add(caller, std::move(answer));
   }
   answers_.clear();
   end_turn();

@@ -10,7 +10,7 @@ namespace {
 /// Of the ordered commands that a router has in flight for one group: the windows of two clients, or of thousands that
 /// send small ones.
 constexpr std::size_t kOrderedBytesMax = 8u << 20;
-/// After this many times the patience, a call counts as off its link. Release 0.12.0 confirms none that it has lost.
+/// After this many times the patience, a call counts as off its link. So a host that was silent finds room.
 constexpr int kPatiencesOnLink = 8;
 /// After this many losses, the link itself may be at fault.
 constexpr unsigned kLossesMax = 3;
@@ -43,7 +43,7 @@ void Router::begin_waiting_commands() {
     if (request == nullptr) continue;
     route.ordered_bytes += request->bytes;
     request->is_in_window = true;
-    base::with_retries([&] { advance(*request); });
+    advance(*request);
   }
 }
 
@@ -57,7 +57,7 @@ void Router::send_waiting_calls() {
     for (; !link.waiting.empty() && has_room(link); link.waiting.pop_front()) {
       Request* const request = requests_.find(link.waiting.front());
       const bool waits = request != nullptr && request->asked == host && request->sent_at == kNever;
-      if (waits && now_ < request->deadline) base::with_retries([&] { send(*request); });
+      if (waits && now_ < request->deadline) send(*request);
     }
   }
 }

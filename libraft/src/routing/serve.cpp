@@ -1,6 +1,5 @@
 #include "routing/serve.hpp"
 
-#include "base/memory/retry.hpp"
 #include "core/members.hpp"
 
 #include <string>
@@ -40,16 +39,15 @@ void begin_feed(node::Node& node, const host_rpc::Call& call, node::Completion<A
                                                                const CommandBatch& batch) mutable {
     Applied result;
     if (batch.next > from) result.index = batch.next;
-    result.reply = base::with_retries([&batch] { return host_rpc::encode_feed(batch.commands); });
+    result.reply = host_rpc::encode_feed(batch.commands);
     pass_on(error, std::move(result));
   };
   node.read_entries(call.since, options, detail::make_completion<std::error_code, CommandBatch>(std::move(encode)));
 }
 
-/// From kReleaseClusterVersion on, an old commit index may not prove that the session of a router is new.
+/// An old commit index may not prove that the session of a router is new.
 bool needs_read_index(const Status& status) {
-  const bool is_current = status.role == Role::leader && status.log_last == LogId{status.commit, status.term};
-  return !is_current && status.configuration.versions.cluster >= kReleaseClusterVersion;
+  return status.role != Role::leader || status.log_last != LogId{status.commit, status.term};
 }
 
 void begin_locate(node::Node& node, const host_rpc::Call& call, node::Completion<Applied> done) {

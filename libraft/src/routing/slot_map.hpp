@@ -17,7 +17,7 @@ class SlotMap {
  public:
   explicit SlotMap(std::uint64_t origin) : origin_(origin) {}
 
-  /// Returns the id. If it throws, `value` is unchanged.
+  /// Returns the id.
   [[nodiscard]] std::uint64_t add(Value&& value) {
     if (unused_.empty()) grow();
     const std::uint32_t at = unused_.back();
@@ -60,8 +60,7 @@ class SlotMap {
 
   [[nodiscard]] std::uint32_t position_of(std::uint64_t id) const { return static_cast<std::uint32_t>(id ^ origin_); }
   void grow() {
-    values_.resize(serials_.size() + 1);
-    if (unused_.capacity() < values_.size()) unused_.reserve(2 * values_.size());  // so that erase() cannot throw
+    values_.emplace_back();
     serials_.push_back(0);
     unused_.push_back(static_cast<std::uint32_t>(serials_.size() - 1));
   }

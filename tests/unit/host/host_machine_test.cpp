@@ -2,6 +2,7 @@
 #include <libraft/storage/posix_file_system.hpp>
 #include <libraft/testkit/fault_file_system.hpp>
 
+#include "host/process.hpp"
 #include "support/catch.hpp"
 #include "support/hanging_files.hpp"
 #include "support/host_cluster.hpp"
@@ -110,11 +111,10 @@ TEST_CASE_METHOD(HostCluster, "the groups of a host keep one reserve of space, a
 }
 
 TEST_CASE_METHOD(HostCluster, "a host starts on a full volume, and its groups wait for space or for a stop") {
-  constexpr std::uint64_t kGroups = 3;
+  constexpr std::uint64_t kGroups = hosting::kStartsMax + 2;  // those that wait must not keep the others from starting
   testkit::FaultFileSystem files;
   files.set_full();
   HostSetup setup = setup_alone();
-  setup.budget.starts_max = 1;
   setup.adjust_log = [&files](SharedLogOptions& log) {
     log.files = &files;
     log.segment_bytes = 64u << 10;

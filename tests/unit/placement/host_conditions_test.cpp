@@ -138,9 +138,6 @@ TEST_CASE_METHOD(SixHosts, "the map refuses the removal that would leave too few
   CHECK(!map.is_active({3}));
   CHECK(map.is_active({4}) == (version == 1));
   CHECK(map.groups.size() == (version == 1 ? 12 : 13));
-  CHECK(encode_map(map).view().front() == 1);  // release 0.11.0 reads it
-  Operation maintenance = SetMaintenance{{5}, true};
-  CHECK(advance(maintenance, map, {}, version).commands.size() == version);
 }
 
 TEST_CASE_METHOD(SixHosts, "a group gets another number of voters only on request, and loses a silent one first") {

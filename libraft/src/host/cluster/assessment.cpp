@@ -29,13 +29,12 @@ class Assessor {
 
   Task<Assessment> run() {
     if (cluster_.placer().is_removed())
-      co_return Assessment{Failure{errc::invalid_argument, "the cluster has removed this host"}};
-    if (cluster_.placer().is_stopped()) co_return Assessment{failure_by_stranger()};
+      co_return Assessment{failed(errc::invalid_argument, "the cluster has removed this host")};
+    if (cluster_.placer().is_stopped()) co_return Assessment{check_strangers()};
     cluster_.channel().connect();
     const TimePoint deadline = node::deadline_after(begun_at_, inquiry_.options.timeout);
     while (true) {
-      const Outcome stopped = co_await read_map();
-      if (stopped) co_return Assessment{stopped};
+      if (const Expected<> read = co_await read_map(); !read) co_return Assessment{read};
       co_await ask_hosts();
       Assessment found = conclude();
       const TimePoint now = process_.now();
@@ -47,15 +46,15 @@ class Assessor {
 
  private:
   /// The map comes first. So if another recovery is decided meanwhile, that of this assessment replaces nothing.
-  Task<Outcome> read_map() {
+  Task<Expected<>> read_map() {
     map_.reset();
     if (cluster_.local().is_closed()) co_return stop_failure();
     const std::optional<Status> own = cluster_.placer().status_of(kPlacementGroup);
-    if (!own || !own->leader) co_return std::nullopt;
+    if (!own || !own->leader) co_return {};
     const placement::Operation refresh = placement::Refresh();
-    Outcome failure = co_await cluster_.run(refresh, 2 * timeout_);
-    if (!failure) map_ = cluster_.placer().map().copy();
-    co_return failure && failure->error != errc::timeout ? failure : Outcome();
+    Expected<> done = co_await cluster_.run(refresh, 2 * timeout_);
+    if (done) map_ = cluster_.placer().map().copy();
+    co_return !done && done.error().error != errc::timeout ? done : Expected<>();
   }
 
   Task<task::Done> ask_hosts() {
@@ -145,24 +144,28 @@ class Assessor {
   }
 
   /// A stranger in the place of a member may be the cluster that the operator wants to keep.
-  [[nodiscard]] Outcome failure_by_stranger() const {
+  [[nodiscard]] Expected<> check_strangers() const {
     for (const placement::Placer::Met& met : cluster_.placer().strangers()) {
       if (met.is_listed || met.reaction == placement::Reaction::stop)
-        return Failure{errc::invalid_argument, placement::advice_on_stranger(met.host, met.reaction)};
+        return failed(errc::invalid_argument, placement::advice_on_stranger(met.host, met.reaction));
     }
     return {};
   }
 
   [[nodiscard]] Assessment with_failure(Assessment found) const {
     if (found.choices.empty()) return found;
-    if (const Outcome failure = failure_by_stranger()) {
-      found.failure = failure;
+    if (const Expected<> checked = check_strangers(); !checked) {
+      found.outcome = checked;
     } else if (!found.silent.empty() && (found.has_placement || inquiry_.only_survivor == NodeId{})) {
-      found.failure = failure_by_silence(found.silent.front(), self_);
+      found.outcome = failed(
+          errc::no_majority,
+          fmt::format("host {} runs, but does not answer host {}, so its replicas are unknown. Repair the link, or ask "
+                      "another host. If it is lost for good, stop it",
+                      found.silent.front().value, self_.value));
     } else if (lacks_map(found)) {
-      found.failure =
-          Failure{errc::no_majority,
-                  fmt::format("host {} does not reach the leader of the placement. Ask another host", self_.value)};
+      found.outcome =
+          failed(errc::no_majority,
+                 fmt::format("host {} does not reach the leader of the placement. Ask another host", self_.value));
     }
     return found;
   }
@@ -188,13 +191,6 @@ Task<Assessment> assess(HostCluster& cluster, Inquiry inquiry) {
   Assessor assessor(cluster, std::move(inquiry));
   Assessment found = co_await assessor.run();
   co_return found;
-}
-
-Failure failure_by_silence(NodeId host, NodeId self) {
-  return {errc::no_majority,
-          fmt::format("host {} runs, but does not answer host {}, so its replicas are unknown. Repair the link, or ask "
-                      "another host. If it has release 0.11.0, upgrade it. If it is lost for good, stop it",
-                      host.value, self.value)};
 }
 
 }  // namespace libraft::hosting

@@ -19,7 +19,7 @@ struct Inquiry {
 };
 
 struct Assessment {
-  Outcome failure;
+  Expected<> outcome;
   std::vector<NodeId> answering = {};
   std::vector<NodeId> lost = {};
   std::vector<NodeId> silent = {};              ///< they run, but have not answered
@@ -29,6 +29,5 @@ struct Assessment {
 
 /// Fails if a group lacks a quorum while a host is silent, because that host may have the quorum or the newest log.
 [[nodiscard]] Task<Assessment> assess(HostCluster& cluster, Inquiry inquiry);
-[[nodiscard]] Failure failure_by_silence(NodeId host, NodeId self);
 
 }  // namespace libraft::hosting

@@ -62,72 +62,68 @@ class FileRange final : public File {
 
 class SetReader {
  public:
-  SetReader(File& file, std::string& reason) : file_(file), reason_(reason) {}
+  explicit SetReader(File& file) : file_(file) {}
 
-  Result<BackupContents> run() {
-    const Result<std::string> magic = read(kSetMagic.size());
-    if (!magic) return magic.error();
+  Expected<BackupContents> run() {
+    const Expected<std::string> magic = read(kSetMagic.size());
+    if (!magic) return std::unexpected(magic.error());
     if (*magic != kSetMagic) {
       FileRange whole(file_, {}, *magic);
-      const Result<BackupInfo> info = verify_backup(whole, &reason_);
-      if (!info) return info.error();
+      std::string reason;
+      const Result<BackupInfo> info = verify_backup(whole, &reason);
+      if (!info) return failed(info.error(), reason);
       return BackupContents{{{*info, 0}}, false, info->size};
     }
-    const Result<std::string> head = read(3 * kFieldBytes);
-    if (!head) return head.error();
-    if (head->size() < 3 * kFieldBytes) return fail(errc::corrupt_data, "the backup is incomplete");
+    const Expected<std::string> head = read(3 * kFieldBytes);
+    if (!head) return std::unexpected(head.error());
+    if (head->size() < 3 * kFieldBytes) return failed(errc::corrupt_data, "the backup is incomplete");
     if (base::digest64(*magic + head->substr(0, 2 * kFieldBytes)) != base::get_number(*head, 2 * kFieldBytes)) {
-      return fail(errc::corrupt_data, "the head of the backup is damaged");
+      return failed(errc::corrupt_data, "the head of the backup is damaged");
     }
     if (base::get_number(*head, 0) != kSetFormat) {
-      return fail(errc::unsupported_version, "a newer release made the backup. Use that release");
+      return failed(errc::unsupported_version, "a newer release made the backup. Use that release");
     }
     return read_parts(base::get_number(*head, kFieldBytes));
   }
 
  private:
-  Result<BackupContents> read_parts(std::uint64_t count) {
+  Expected<BackupContents> read_parts(std::uint64_t count) {
     BackupContents contents{{}, true, 0};
     while (contents.parts.size() < count) {
       const std::string where = fmt::format("part {} of {}", contents.parts.size() + 1, count);
-      const Result<std::string> size = read(kFieldBytes);
-      if (!size) return size.error();
+      const Expected<std::string> size = read(kFieldBytes);
+      if (!size) return std::unexpected(size.error());
       if (size->size() < kFieldBytes)
-        return fail(errc::corrupt_data, "the backup is incomplete: it ends before " + where);
+        return failed(errc::corrupt_data, "the backup is incomplete: it ends before " + where);
       FileRange part(file_, {offset_, base::get_number(*size, 0)});
-      const Result<BackupInfo> info = verify_backup(part, &reason_);
+      std::string reason;
+      const Result<BackupInfo> info = verify_backup(part, &reason);
       if (!info)
-        return fail(info.error() == errc::malformed ? errc::corrupt_data : info.error(), where + ": " + reason_);
+        return failed(info.error() == errc::malformed ? errc::corrupt_data : info.error(), where + ": " + reason);
       const bool is_in_order = contents.parts.empty() || contents.parts.back().info.source.group < info->source.group;
       if (!is_in_order || info->size != base::get_number(*size, 0))
-        return fail(errc::corrupt_data, where + " is damaged");
+        return failed(errc::corrupt_data, where + " is damaged");
       contents.parts.push_back({*info, offset_});
       offset_ += info->size;
     }
     contents.size = offset_;
-    const Result<std::string> more = read(1);
-    if (!more) return more.error();
-    return more->empty() ? Result<BackupContents>(std::move(contents))
-                         : fail(errc::corrupt_data, "the backup is too long");
+    const Expected<std::string> more = read(1);
+    if (!more) return std::unexpected(more.error());
+    return more->empty() ? Expected<BackupContents>(std::move(contents))
+                         : failed(errc::corrupt_data, "the backup is too long");
   }
 
   /// Returns fewer bytes at the end.
-  Result<std::string> read(std::size_t count) {
+  Expected<std::string> read(std::size_t count) {
     std::string bytes(count, '\0');
     const Result<std::size_t> done = file_.read_at(offset_, bytes);
-    if (!done) return fail(done.error(), "the backup could not be read: " + done.error().message());
+    if (!done) return failed(done.error(), "the backup could not be read: " + done.error().message());
     bytes.resize(*done);
     offset_ += *done;
     return bytes;
   }
 
-  std::error_code fail(std::error_code error, std::string reason) {
-    reason_ = std::move(reason);
-    return error;
-  }
-
   File& file_;
-  std::string& reason_;
   std::uint64_t offset_ = 0;
 };
 
@@ -145,8 +141,8 @@ std::string head_of_part(std::uint64_t size) {
   return field_of(size);
 }
 
-Result<BackupContents> verify_backups(File& file, std::string& reason) {
-  return SetReader(file, reason).run();
+Expected<BackupContents> verify_backups(File& file) {
+  return SetReader(file).run();
 }
 
 std::unique_ptr<File> open_part(File& file, const BackupPart& part) {

@@ -1,6 +1,8 @@
 // The backups of several groups in one file. docs/internals/formats.md has the grammar.
 #pragma once
 
+#include "base/expected.hpp"
+
 #include <libraft/backup.hpp>
 #include <libraft/export.hpp>
 #include <libraft/file_system.hpp>
@@ -29,7 +31,7 @@ struct BackupContents {
 [[nodiscard]] LIBRAFT_EXPORT std::string head_of_part(std::uint64_t size);
 
 /// Reads a file of either kind once, in order, and compares it with its checksums. See verify_backup().
-[[nodiscard]] LIBRAFT_EXPORT Result<BackupContents> verify_backups(File& file, std::string& reason);
+[[nodiscard]] LIBRAFT_EXPORT Expected<BackupContents> verify_backups(File& file);
 /// Returns one part as a file of its own. `file` must outlive it.
 [[nodiscard]] std::unique_ptr<File> open_part(File& file, const BackupPart& part);
 

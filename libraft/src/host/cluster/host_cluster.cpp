@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <utility>
 
 namespace libraft::hosting {
@@ -29,7 +30,6 @@ NodeOptions placement_options_of(const HostSetup& setup, bool is_on_lost_disk) {
   options.id = setup.id;
   options.bootstrap.emplace().voters = setup.members;
   options.cluster_exists = is_on_lost_disk;
-  options.founds_with_newest_versions = true;
   options.state_machine_version = placement::kPlacementVersion;
   options.core.heartbeat_interval = std::chrono::milliseconds(250);
   options.core.election_timeout = std::chrono::seconds(2);
@@ -48,26 +48,25 @@ HostCluster::~HostCluster() {
   if (channel_) channel_->stop();
 }
 
-Task<Outcome> HostCluster::start() {
-  Outcome failure = local_.open();
-  if (failure) co_return failure;
-  std::string reason;
+Task<Expected<>> HostCluster::start() {
+  Expected<> done = local_.open();
+  if (!done) co_return done;
   Incarnation founder;
-  const Result<bool> has_data = host_.has_data(founder, reason);
-  if (!has_data) co_return failure_of(has_data.error(), "the data of the placement group could not be opened", reason);
+  const Expected<bool> has_data = host_.has_data(founder);
+  if (!has_data) co_return failure_of(has_data.error(), "the data of the placement group could not be opened");
   if (*has_data || !local_.records.set_aside().items_of(routing::kPlacementGroup).empty()) local_.note_placement();
   is_on_lost_disk_ = local_.setup.cluster_exists || local_.records.set_aside().has_lost_log();
-  failure = join(*has_data, founder);
-  if (!failure) failure = co_await local_.start_stored();
-  if (failure) co_return failure;
+  done = join(*has_data, founder);
+  if (done) done = co_await local_.start_stored();
+  if (!done) co_return done;
   is_serving_ = true;
   placer_->on_groups_opened();
   // Otherwise a recovery could take this host for one without a copy of the placement.
   if (*has_data) co_await host_.opened().within(local_.setup.start_timeout);
-  co_return std::nullopt;
+  co_return {};
 }
 
-Outcome HostCluster::join(bool has_placement_data, Incarnation founder) {
+Expected<> HostCluster::join(bool has_placement_data, Incarnation founder) {
   const HostSetup& setup = local_.setup;
   Process& process = local_.process;
   channel_ = std::make_shared<routing::Channel>(
@@ -96,6 +95,10 @@ Outcome HostCluster::join(bool has_placement_data, Incarnation founder) {
       placement::Placer::Setup{
           std::move(options), {setup.id, setup.zone, setup.budget.groups_max}, start, has_groups, setup.replace_after},
       process.add_runtime(), *tasks_, host_, *channel_);
+  local_.known_cluster_version = std::bind_front(&placement::Placer::known_cluster_version, placer_.get());
+  const auto on_failure = [this](const Failure& cause) {
+    local_.log(LogLevel::error, "a router has failed, and takes no more requests. Restart this host: " + cause.reason);
+  };
   routing::Replicas& serving = *this;
   for (std::size_t worker = 0; worker < process.workers(); ++worker) {
     // The patience is longer than a commit on a busy cluster, and a small part of the timeout of a request.
@@ -103,7 +106,8 @@ Outcome HostCluster::join(bool has_placement_data, Incarnation founder) {
         routing::Router::Setup{setup.id, static_cast<std::uint32_t>(worker), process.draw(), timeout / 2,
                                setup.budget.request_bytes / process.workers(), kLinkBytesMax / process.workers(),
                                [this](GroupId group) { return placer_->whereabouts(group); },
-                               [&process, worker](std::size_t groups) { return process.linger(worker, groups); }},
+                               [&process, worker](std::size_t groups) { return process.linger(worker, groups); },
+                               on_failure},
         process.router_runtime(worker), serving, *channel_));
   }
   if (const std::error_code error = channel_->start(*this))
@@ -112,7 +116,7 @@ Outcome HostCluster::join(bool has_placement_data, Incarnation founder) {
   return {};
 }
 
-Task<Outcome> HostCluster::stop(StopOptions options) {
+Task<Expected<>> HostCluster::stop(StopOptions options) {
   const TimePoint drained_at =
       node::deadline_after(local_.process.now(), std::max(options.drain_timeout, Duration::zero()));
   // The groups still run, because the requests of this host may need them.
@@ -125,7 +129,7 @@ Task<Outcome> HostCluster::stop(StopOptions options) {
   co_await host_.stop(options);
   co_await local_.close();
   if (tasks_) co_await tasks_->join();
-  Outcome outcome = co_await local_.stop(options);
+  Expected<> outcome = co_await local_.stop(options);
   for (const auto& router : routers_) router->close();
   local_.process.drain();
   if (channel_) channel_->stop();
@@ -134,51 +138,51 @@ Task<Outcome> HostCluster::stop(StopOptions options) {
 
 // Calls of users.
 
-Task<Outcome> HostCluster::run(placement::Operation operation, Duration timeout) {
-  const task::Future<Outcome> end;
-  placer_->run(std::move(operation), timeout, [end](Outcome outcome) { end.set(std::move(outcome)); });
+Task<Expected<>> HostCluster::run(placement::Operation operation, Duration timeout) {
+  const task::Future<Expected<>> end;
+  placer_->run(std::move(operation), timeout, [end](Expected<> outcome) { end.set(std::move(outcome)); });
   return end.get();
 }
 
-Task<Outcome> HostCluster::create(std::vector<GroupId> groups, PlacementOptions options) {
+Task<Expected<>> HostCluster::create(std::vector<GroupId> groups, PlacementOptions options) {
   const TimePoint deadline = node::deadline_after(local_.process.now(), options.timeout);
   std::vector<GroupId> unknown = groups;
   const std::shared_ptr<const placement::ClusterMap> map = placer_->map().copy();
   std::erase_if(unknown, [&map](GroupId group) { return map->find(group) != nullptr; });
   // Among the tasks of the placer, HostSetup::adjust runs one call at a time. If it throws, the start reports that.
-  const task::Future<Outcome> checked;
-  const auto on_checked = [checked](Outcome outcome) { checked.set(std::move(outcome)); };
+  const task::Future<Expected<>> checked;
+  const auto on_checked = [checked](Expected<> outcome) { checked.set(std::move(outcome)); };
   if (!tasks_->spawn(local_.check_options(std::move(unknown)), on_checked, [checked] { checked.set({}); }))
     co_return stop_failure();
-  const std::optional<Outcome> verdict = co_await checked.within(options.timeout);
-  if (!verdict) co_return Failure{errc::timeout, "waiting for this host to check the options of the groups"};
-  Outcome failure = *verdict;
+  const std::optional<Expected<>> verdict = co_await checked.within(options.timeout);
+  if (!verdict) co_return failed(errc::timeout, "waiting for this host to check the options of the groups");
+  Expected<> done = *verdict;
   placement::Operation creation = placement::Create{std::move(groups), options.replicas};
-  if (!failure) failure = co_await run(std::move(creation), time_left(deadline, local_.process.now()));
-  co_return failure;
+  if (!done) co_return done;
+  co_return co_await run(std::move(creation), time_left(deadline, local_.process.now()));
 }
 
-Task<Outcome> HostCluster::add(Peer host, Duration timeout) {
+Task<Expected<>> HostCluster::add(Peer host, Duration timeout) {
   const TimePoint deadline = node::deadline_after(local_.process.now(), timeout);
-  const task::Future<Outcome> probed;
+  const task::Future<Expected<>> probed;
   if (host.id == local_.setup.id) {
-    probed.set(Failure{errc::timeout, {}});
+    probed.set(failed(errc::timeout));
   } else {
-    local_.process.probe(host, [probed](Outcome outcome) { probed.set(std::move(outcome)); });
+    local_.process.probe(host, [probed](Expected<> outcome) { probed.set(std::move(outcome)); });
   }
-  const std::optional<Outcome> found = co_await probed.within(std::min(timeout / 2, placer_->timeout()));
-  const Outcome problem = found.value_or(Failure{errc::timeout, {}});
-  if (problem && problem->error == errc::identity_mismatch) {
-    co_return Failure{errc::invalid_argument,
-                      fmt::format("host {} is not at {}: {}", host.id.value, host.address, problem->reason)};
+  const std::optional<Expected<>> found = co_await probed.within(std::min(timeout / 2, placer_->timeout()));
+  const Expected<> reached = found.value_or(failed(errc::timeout));
+  if (!reached && reached.error().error == errc::identity_mismatch) {
+    co_return failed(errc::invalid_argument,
+                     fmt::format("host {} is not at {}: {}", host.id.value, host.address, reached.error().reason));
   }
-  Outcome failure;
-  if (!problem) failure = co_await refuse_stranger(*this, host, deadline);
-  placement::Operation addition = placement::Add{std::move(host), !problem};
-  if (!failure) failure = co_await run(std::move(addition), time_left(deadline, local_.process.now()));
-  if (failure && failure->error == errc::timeout && problem && !problem->reason.empty())
-    failure->reason += ". The first connection to it has failed: " + problem->reason;
-  co_return failure;
+  Expected<> done;
+  if (reached) done = co_await refuse_stranger(*this, host, deadline);
+  placement::Operation addition = placement::Add{std::move(host), reached.has_value()};
+  if (done) done = co_await run(std::move(addition), time_left(deadline, local_.process.now()));
+  if (!done && done.error().error == errc::timeout && !reached && !reached.error().reason.empty())
+    done.error().reason += ". The first connection to it has failed: " + reached.error().reason;
+  co_return done;
 }
 
 void HostCluster::describe(HostSummary& summary) const {

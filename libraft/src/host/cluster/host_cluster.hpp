@@ -55,9 +55,9 @@ class LIBRAFT_EXPORT HostCluster final : private routing::Channel::Listener, pri
   HostCluster& operator=(const HostCluster&) = delete;
 
   /// Opens the data of the host, starts its groups, and joins the other hosts.
-  [[nodiscard]] Task<Outcome> start();
+  [[nodiscard]] Task<Expected<>> start();
   /// Stops all of that, also after start() has failed. The requests of this host drain first.
-  [[nodiscard]] Task<Outcome> stop(StopOptions options);
+  [[nodiscard]] Task<Expected<>> stop(StopOptions options);
 
   [[nodiscard]] std::size_t worker_of(GroupId group) const {
     return static_cast<std::size_t>(group.value % routers_.size());
@@ -70,11 +70,11 @@ class LIBRAFT_EXPORT HostCluster final : private routing::Channel::Listener, pri
   /// Has all nodes, unlike the view of the routers.
   [[nodiscard]] routing::Replicas& nodes() { return host_; }
   /// Runs an operation, and waits for its end.
-  [[nodiscard]] Task<Outcome> run(placement::Operation operation, Duration timeout);
+  [[nodiscard]] Task<Expected<>> run(placement::Operation operation, Duration timeout);
   /// Runs placement::Create, unless the groups could not start here.
-  [[nodiscard]] Task<Outcome> create(std::vector<GroupId> groups, PlacementOptions options);
+  [[nodiscard]] Task<Expected<>> create(std::vector<GroupId> groups, PlacementOptions options);
   /// Runs placement::Add, unless another host or a stranger answers at that address.
-  [[nodiscard]] Task<Outcome> add(Peer host, Duration timeout);
+  [[nodiscard]] Task<Expected<>> add(Peer host, Duration timeout);
   void describe(HostSummary& summary) const;
   /// See GroupHost::set_aside.
   [[nodiscard]] std::vector<SetAsideReplica> set_aside() const;
@@ -82,7 +82,7 @@ class LIBRAFT_EXPORT HostCluster final : private routing::Channel::Listener, pri
   [[nodiscard]] OpenRestores& open_restores() { return open_restores_; }
 
  private:
-  [[nodiscard]] Outcome join(bool has_placement_data, Incarnation founder);
+  [[nodiscard]] Expected<> join(bool has_placement_data, Incarnation founder);
   void on_rpc(const Routing& route, bool is_request, host_rpc::Body&& body) override;
   void on_hosts(const routing::Hosts& hosts) override;
   /// Keeps the routers from replicas that the cluster may contradict.

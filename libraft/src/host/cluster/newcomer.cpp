@@ -44,7 +44,7 @@ bool is_unrelated(const Surveyed& replica, const placement::ClusterMap& map, Inc
 
 }  // namespace
 
-Task<Outcome> refuse_stranger(HostCluster& cluster, Peer host, TimePoint deadline) {
+Task<Expected<>> refuse_stranger(HostCluster& cluster, Peer host, TimePoint deadline) {
   Process& process = cluster.local().process;
   const TimePoint end =
       process.now() + std::min(time_left(deadline, process.now()) / 2, 2 * cluster.placer().timeout());
@@ -53,21 +53,21 @@ Task<Outcome> refuse_stranger(HostCluster& cluster, Peer host, TimePoint deadlin
   // Without a placement, its groups tell its cluster.
   const std::vector<GroupId> all;
   if (replicas.empty()) replicas = co_await replicas_on(cluster, host, all, end);
-  if (replicas.empty()) co_return std::nullopt;
+  if (replicas.empty()) co_return {};
   // This host may have yet to found or to learn of its own placement.
   const placement::Operation refresh = placement::Refresh();
-  Outcome failure = co_await cluster.run(refresh, time_left(deadline, process.now()));
-  if (failure) co_return failure;
+  Expected<> done = co_await cluster.run(refresh, time_left(deadline, process.now()));
+  if (!done) co_return done;
   const std::shared_ptr<const placement::ClusterMap> map = cluster.placer().map().copy();
   const Incarnation own = cluster.placer().status_of(kPlacementGroup).value_or(Status()).configuration.founder;
   const auto is_strange = [&](const Surveyed& each) { return is_unrelated(each, *map, own); };
-  if (std::none_of(replicas.begin(), replicas.end(), is_strange)) co_return std::nullopt;
-  co_return Failure{
+  if (std::none_of(replicas.begin(), replicas.end(), is_strange)) co_return {};
+  co_return failed(
       errc::invalid_argument,
       fmt::format("host {0} at {1} belongs to another cluster. Check the address. If that host should set its data "
                   "aside and join this one, restart it with the `members` of this cluster, run `raftctl give-way {0} "
                   "--to {2:016x}` with it as the endpoint, and add it again",
-                  host.id.value, host.address, own.value)};
+                  host.id.value, host.address, own.value));
 }
 
 }  // namespace libraft::hosting

@@ -6,7 +6,7 @@
 namespace libraft::hosting {
 
 /// Fails if `host` shows a placement or a group with a history that is unrelated to that of this cluster. It succeeds
-/// without an answer, as from release 0.11.0. The cluster then refuses a stranger when it meets it.
-[[nodiscard]] Task<Outcome> refuse_stranger(HostCluster& cluster, Peer host, TimePoint deadline);
+/// without an answer. The cluster then refuses a stranger when it meets it.
+[[nodiscard]] Task<Expected<>> refuse_stranger(HostCluster& cluster, Peer host, TimePoint deadline);
 
 }  // namespace libraft::hosting

@@ -16,14 +16,13 @@ namespace libraft::hosting {
 using placement::LifeStep;
 using routing::kPlacementGroup;
 
-Result<bool> PlacementHost::has_data(Incarnation& founder, std::string& reason) {
+Expected<bool> PlacementHost::has_data(Incarnation& founder) {
   if (local_.store.replicas_of(kPlacementGroup).empty()) return false;
   if (placement::contains(local_.records.set_aside().unsettled(), kPlacementGroup)) return false;
   const std::unique_ptr<Storage> storage = local_.store.storage(kPlacementGroup);
   const auto state = storage->open();
-  reason = storage->error_detail();
   if (state.error() == errc::corrupt_data || state.error() == errc::no_space) return true;  // the node repairs or waits
-  if (!state) return state.error();
+  if (!state) return failed(state.error(), storage->error_detail());
   if (!*state) return false;
   if (const Result<protocol::Metadata> metadata = protocol::decode_metadata((*state)->memo))
     founder = metadata->founder;
@@ -34,9 +33,9 @@ Result<bool> PlacementHost::has_data(Incarnation& founder, std::string& reason) 
   const Identity& owner = (*state)->identity;
   const HostSetup& setup = local_.setup;
   if (owner.cluster == setup.cluster && owner.node == setup.id) return true;
-  reason = fmt::format("{} belongs to host {} of cluster {:016x}. Check `id`, `cluster` and `folder`", setup.folder,
-                       owner.node.value, owner.cluster.value);
-  return errc::identity_mismatch;
+  return failed(errc::identity_mismatch,
+                fmt::format("{} belongs to host {} of cluster {:016x}. Check `id`, `cluster` and `folder`",
+                            setup.folder, owner.node.value, owner.cluster.value));
 }
 
 bool PlacementHost::visit(GroupId group, const std::function<void(node::Node&)>& use) {
@@ -70,7 +69,7 @@ placement::Measurement PlacementHost::measure() {
   return measured;
 }
 
-Task<Outcome> PlacementHost::change_replicas(placement::Steps& steps) {
+Task<Expected<>> PlacementHost::change_replicas(placement::Steps& steps) {
   for (const GroupId group : steps.admissions) visit(group, &node::Node::end_quarantine);
   for (const std::pair<GroupId, Incarnation>& history : steps.histories)
     visit(history.first, [&history](node::Node& node) { node.allow_history(history.second); });
@@ -79,27 +78,27 @@ Task<Outcome> PlacementHost::change_replicas(placement::Steps& steps) {
     visit(hold.first, [&hold](node::Node& node) { node.hold_log(hold.second); });
   for (const std::pair<GroupId, Peer>& moved : steps.addresses)
     visit(moved.first, [&moved](node::Node& node) { node.give_address(moved.second); });
-  Outcome outcome = co_await local_.remove_placed(steps.removals);
+  Expected<> outcome = co_await local_.remove_placed(steps.removals);
   keep_first(outcome, local_.records.admit(steps.admissions));
   local_.records.forget(steps.forgotten, steps.all_forgotten);
   for (const std::pair<GroupId, Incarnation>& recovery : steps.recoveries) {
     placement::Branch branch;
-    const Outcome failure = co_await local_.recover(recovery.first, recovery.second, branch, steps.may_be_outdated);
-    keep_first(outcome, failure);
+    keep_first(outcome, co_await local_.recover(recovery.first, recovery.second, branch, steps.may_be_outdated));
     // If this report gets lost, the old replicas only fail to count as redundant.
     if (branch != placement::Branch{})
       steps.commands.emplace_back(placement::ReportBranch{recovery.first, recovery.second, branch});
   }
   if (steps.creations.empty()) co_return outcome;
-  const Outcome failure = co_await local_.create_placed(steps.creations);
-  if (failure) steps.creations.clear();
-  keep_first(outcome, failure);
+  const Expected<> done = co_await local_.create_placed(steps.creations);
+  if (!done) steps.creations.clear();
+  keep_first(outcome, done);
   co_return outcome;
 }
 
 // The node of the placement group.
 
-Task<Outcome> PlacementHost::open_placement(LifeStep step, NodeOptions options, std::unique_ptr<StateMachine> machine) {
+Task<Expected<>> PlacementHost::open_placement(LifeStep step, NodeOptions options,
+                                               std::unique_ptr<StateMachine> machine) {
   const Result<GroupTable::Claim> claim = co_await local_.table->claim(kPlacementGroup);
   if (!claim || is_stopped_) co_return stop_failure();
   std::shared_ptr<const node::Node> before = node_;
@@ -108,30 +107,30 @@ Task<Outcome> PlacementHost::open_placement(LifeStep step, NodeOptions options, 
   before.reset();
   if (is_outdated) step = {};
   local_.note_placement();
-  Outcome failure = prepare_data(step, founder);
-  if (!failure) {
+  Expected<> done = prepare_data(step, founder);
+  if (done) {
     if (step.kind == LifeStep::Kind::recover) options.preferred_leader = options.id;  // so that it campaigns at once
     Process::Parts parts{std::move(options), {}};
     parts.components = {routing::Channel::placement_transport(channel_), local_.store.storage(kPlacementGroup),
                         std::move(machine), nullptr, local_.logger_of(kPlacementGroup)};
-    failure = co_await start_node(std::move(parts), step.founder);
+    done = co_await start_node(std::move(parts), step.founder);
   }
   opened_.set({});
-  if (!failure && is_outdated) failure = Failure{errc::cancelled, "this host has joined another placement meanwhile"};
-  if (failure || step.kind == LifeStep::Kind::open) co_return failure;
+  if (done && is_outdated) done = failed(errc::cancelled, "this host has joined another placement meanwhile");
+  if (!done || step.kind == LifeStep::Kind::open) co_return done;
   // Only a node shows the history of its replica. One that does not start is judged as such.
-  const Outcome unstarted = co_await local_.resume_groups();
-  if (unstarted) log(LogLevel::warning, unstarted->reason);
-  co_return std::nullopt;
+  const Expected<> resumed = co_await local_.resume_groups();
+  if (!resumed) log(LogLevel::warning, resumed.error().reason);
+  co_return {};
 }
 
-Outcome PlacementHost::prepare_data(const LifeStep& step, Incarnation founder) {
+Expected<> PlacementHost::prepare_data(const LifeStep& step, Incarnation founder) {
   ReplicaRecords& records = local_.records;
   SetAsideRecord record{.group = kPlacementGroup, .founder = founder};
   if (step.kind == LifeStep::Kind::open) return records.settle(kPlacementGroup);
   if (step.kind == LifeStep::Kind::recover) {
     placement::Branch unused;
-    if (Outcome failure = records.recover(std::move(record), step.founder, unused)) return failure;
+    if (auto done = records.recover(std::move(record), step.founder, unused); !done) return done;
     log(LogLevel::warning, "recovered the placement group from this host alone");
     return {};
   }
@@ -144,21 +143,22 @@ Outcome PlacementHost::prepare_data(const LifeStep& step, Incarnation founder) {
   // The marks come first, because nothing tells afterwards that the host has had another placement. A replica that is
   // still starting is not in the log yet, and would bootstrap its group in the other cluster.
   for (const std::vector<GroupId>& groups : {local_.table->groups(), local_.store.logs()->groups()}) {
-    if (Outcome failure = records.mark_foreign(groups)) return failure;
+    if (auto done = records.mark_foreign(groups); !done) return done;
   }
   record.is_forked = true;
   record.reason = "this host has given way to another cluster";
   return records.set_aside(std::move(record));
 }
 
-Task<Outcome> PlacementHost::start_node(Process::Parts parts, Incarnation founder) {
-  std::string reason;
-  const Result<Replica> replica = local_.process.make_node(std::move(parts), reason);
-  if (!replica) co_return failure_of(replica.error(), "the placement group did not start", reason);
+Task<Expected<>> PlacementHost::start_node(Process::Parts parts, Incarnation founder) {
+  const Expected<Replica> replica = local_.process.make_node(std::move(parts));
+  if (!replica) co_return failure_of(replica.error(), "the placement group did not start");
   const std::shared_ptr<node::Node>& node = replica->node;
   // placement/standing.hpp judges instead of the node.
-  node->set_provenance(
-      {.founder = founder, .judging = protocol::Judging::none, .replace_after = local_.setup.replace_after});
+  node->set_provenance({.founder = founder,
+                        .judging = protocol::Judging::none,
+                        .replace_after = local_.setup.replace_after,
+                        .state_machine_floor = placement::kPlacementVersion});
   node->follow_placement({});
   node->detach_start_without_space();  // a stop of the host needs the claim
   const task::Future<std::error_code> started;
@@ -169,12 +169,12 @@ Task<Outcome> PlacementHost::start_node(Process::Parts parts, Incarnation founde
     const std::lock_guard lock(node_mutex_);
     node_ = node;
   }
-  if (error == errc::no_space && !status.failure) co_return std::nullopt;
-  if (!error || error == errc::identity_mismatch) co_return std::nullopt;  // the placer sets such a log aside
+  if (error == errc::no_space && !status.failure) co_return {};
+  if (!error || error == errc::identity_mismatch) co_return {};  // the placer sets such a log aside
   co_return failure_of(error, "the placement group did not start", status.failure ? status.failure->reason : "");
 }
 
-Task<Outcome> PlacementHost::retire() {
+Task<Expected<>> PlacementHost::retire() {
   std::set<GroupId> groups;
   for (const std::vector<GroupId>& some : {local_.table->groups(), local_.store.logs()->groups()})
     groups.insert(some.begin(), some.end());
@@ -185,14 +185,13 @@ Task<Outcome> PlacementHost::retire() {
     const placement::Verdict verdict = placement::verdict_after_removal(status);
     removals.push_back({group, verdict.fate, verdict.reason, status.identity.incarnation});
   }
-  Outcome outcome = co_await local_.remove_placed(removals);
-  const Outcome unstopped = co_await local_.stop_groups();
-  keep_first(outcome, unstopped);
+  Expected<> outcome = co_await local_.remove_placed(removals);
+  keep_first(outcome, co_await local_.stop_groups());
   const Result<GroupTable::Claim> claim = co_await local_.table->claim(kPlacementGroup);
   if (claim) co_await end_node(stop_at_once());
-  if (!outcome && !local_.store.logs()->groups().empty())
-    outcome = Failure{errc::cancelled, "a replica has changed while this host was setting it aside"};
-  if (outcome) co_return outcome;
+  if (outcome && !local_.store.logs()->groups().empty())
+    outcome = failed(errc::cancelled, "a replica has changed while this host was setting it aside");
+  if (!outcome) co_return outcome;
   std::vector<SetAside::Item> kept = local_.records.set_aside().items();
   std::erase_if(kept, [](const SetAside::Item& item) { return item.is_placement(); });
   log(LogLevel::warning,
@@ -200,7 +199,7 @@ Task<Outcome> PlacementHost::retire() {
                    : fmt::format("the cluster has removed this host. Keep its folder: it has set {} aside, which may "
                                  "have the only copies of writes. See `raftctl set-aside`",
                                  base::counted(kept.size(), "replica")));
-  co_return std::nullopt;
+  co_return {};
 }
 
 Task<task::Done> PlacementHost::stop(StopOptions options) {

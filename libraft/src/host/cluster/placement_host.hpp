@@ -23,7 +23,7 @@ class LIBRAFT_EXPORT PlacementHost final : public placement::Host {
 
   /// Returns true if the host has run the placement group before, and `errc::identity_mismatch` if another host has.
   /// `founder` receives that of the placement, if the data know it.
-  [[nodiscard]] Result<bool> has_data(Incarnation& founder, std::string& reason);
+  [[nodiscard]] Expected<bool> has_data(Incarnation& founder);
   void use(std::shared_ptr<routing::Channel> channel) { channel_ = std::move(channel); }
   /// Gets its value when the first open_placement() has ended.
   [[nodiscard]] const task::Future<task::Done>& opened() const { return opened_; }
@@ -38,17 +38,17 @@ class LIBRAFT_EXPORT PlacementHost final : public placement::Host {
   [[nodiscard]] bool is_foreign(GroupId group) override { return local_.records.foreign().contains(group); }
   [[nodiscard]] Result<bool> is_declined(GroupId group) override { return local_.records.is_declined(group); }
   [[nodiscard]] placement::Measurement measure() override;
-  [[nodiscard]] Task<Outcome> change_replicas(placement::Steps& steps) override;
-  [[nodiscard]] Task<Outcome> open_placement(placement::LifeStep step, NodeOptions options,
-                                             std::unique_ptr<StateMachine> machine) override;
-  [[nodiscard]] Task<Outcome> stop_groups() override { return local_.stop_groups(); }
-  [[nodiscard]] Task<Outcome> retire() override;
+  [[nodiscard]] Task<Expected<>> change_replicas(placement::Steps& steps) override;
+  [[nodiscard]] Task<Expected<>> open_placement(placement::LifeStep step, NodeOptions options,
+                                                std::unique_ptr<StateMachine> machine) override;
+  [[nodiscard]] Task<Expected<>> stop_groups() override { return local_.stop_groups(); }
+  [[nodiscard]] Task<Expected<>> retire() override;
   void log(LogLevel level, const std::string& line) override { local_.log(level, line); }
 
  private:
   // Call these with the claim.
-  [[nodiscard]] Outcome prepare_data(const placement::LifeStep& step, Incarnation founder);
-  [[nodiscard]] Task<Outcome> start_node(Process::Parts parts, Incarnation founder);
+  [[nodiscard]] Expected<> prepare_data(const placement::LifeStep& step, Incarnation founder);
+  [[nodiscard]] Task<Expected<>> start_node(Process::Parts parts, Incarnation founder);
   /// Returns the founder that the node knew.
   [[nodiscard]] Task<Incarnation> end_node(StopOptions options);
 

@@ -8,21 +8,16 @@
 
 namespace libraft::hosting {
 
-struct Planned {
-  Outcome failure;
-  RecoveryPlan plan = {};
-};
-
 /// `only_survivor` may be zero. Otherwise, no other host becomes a survivor.
-[[nodiscard]] LIBRAFT_EXPORT Task<Planned> plan_recovery(HostCluster& cluster, RecoveryOptions options,
-                                                         NodeId only_survivor);
+[[nodiscard]] LIBRAFT_EXPORT Task<Expected<RecoveryPlan>> plan_recovery(HostCluster& cluster, RecoveryOptions options,
+                                                                        NodeId only_survivor);
 /// Returns what it has done.
-[[nodiscard]] LIBRAFT_EXPORT Task<Planned> recover(HostCluster& cluster, RecoveryPlan plan, NodeId only_survivor,
-                                                   Duration timeout);
+[[nodiscard]] LIBRAFT_EXPORT Task<Expected<RecoveryPlan>> recover(HostCluster& cluster, RecoveryPlan plan,
+                                                                  NodeId only_survivor, Duration timeout);
 /// See Placement::recover_groups. `groups` is ascending.
-[[nodiscard]] LIBRAFT_EXPORT Task<Outcome> recover_on_this_host(HostCluster& cluster, std::vector<GroupId> groups,
-                                                                Duration timeout);
+[[nodiscard]] LIBRAFT_EXPORT Task<Expected<>> recover_on_this_host(HostCluster& cluster, std::vector<GroupId> groups,
+                                                                   Duration timeout);
 /// See GroupHost::discard_set_aside.
-[[nodiscard]] LIBRAFT_EXPORT Task<Outcome> discard_unless_last(HostCluster& cluster, std::string id);
+[[nodiscard]] LIBRAFT_EXPORT Task<Expected<>> discard_unless_last(HostCluster& cluster, std::string id);
 
 }  // namespace libraft::hosting

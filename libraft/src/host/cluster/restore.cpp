@@ -43,56 +43,55 @@ class Restore {
         options_(std::move(options)),
         deadline_(node::deadline_after(local_.process.now(), options_.timeout)) {}
 
-  Task<Outcome> run() {
-    Outcome failure = read_parts();
+  Task<Expected<>> run() {
+    Expected<> done = read_parts();
     const placement::Operation refresh = placement::Refresh();
-    if (!failure) failure = co_await cluster_.run(refresh, left());
-    if (failure) co_return failure;
+    if (done) done = co_await cluster_.run(refresh, left());
+    if (!done) co_return done;
     is_repeat_ = is_repeat();
     if (options_.groups.empty() && is_set_) {
-      failure = refuse_second_restore();
+      done = refuse_second_restore();
     } else {
-      failure = co_await replace_lost_groups();
+      done = co_await replace_lost_groups();
     }
-    if (failure) co_return failure;
+    if (!done) co_return done;
     for (const BackupPart& part : parts_) cluster_.open_restores().begin(group_of(part), source_of(part));
     placement::Reserve reserve{{}, options_.replicas, local_.setup.id};
     for (const BackupPart& part : parts_) reserve.sources[group_of(part)] = source_of(part);
-    failure = co_await cluster_.run(std::move(reserve), left());
+    done = co_await cluster_.run(std::move(reserve), left());
 
     const std::size_t wave_max = std::clamp<std::size_t>(local_.setup.budget.groups_max / 8, 1, kRestoreWaveMax);
-    for (std::span<const BackupPart> parts = parts_; !failure && !parts.empty();) {
+    for (std::span<const BackupPart> parts = parts_; done && !parts.empty();) {
       const std::span<const BackupPart> wave = parts.first(std::min(parts.size(), wave_max));
       parts = parts.subspan(wave.size());
       placement::AwaitVoters await;
       for (const BackupPart& part : wave) {
-        if (!failure) failure = co_await restore_part(part);
+        if (done) done = co_await restore_part(part);
         await.groups.push_back(group_of(part));
       }
-      if (!failure) failure = co_await cluster_.run(std::move(await), left());
+      if (done) done = co_await cluster_.run(std::move(await), left());
     }
     // The other groups of a running cluster stay where they are.
     const placement::Operation rebalance = placement::Rebalance();
-    if (!failure && !is_in_place_) failure = co_await cluster_.run(rebalance, left());
+    if (done && !is_in_place_) done = co_await cluster_.run(rebalance, left());
     // A refusal is not repeated either.
-    if (failure && failure->error != errc::invalid_argument) co_return failure;
+    if (!done && done.error().error != errc::invalid_argument) co_return done;
     for (const BackupPart& part : parts_) cluster_.open_restores().end(group_of(part));
-    co_return failure;
+    co_return done;
   }
 
  private:
   [[nodiscard]] Duration left() const { return time_left(deadline_, local_.process.now()); }
 
-  [[nodiscard]] Outcome read_parts() {
+  [[nodiscard]] Expected<> read_parts() {
     if (!backup_.size())
-      return Failure{errc::invalid_argument, "a restore reads the backup twice, so it needs a regular file"};
-    std::string reason;
-    Result<BackupContents> contents = verify_backups(backup_, reason);
-    if (!contents) return Failure{contents.error(), reason};
+      return failed(errc::invalid_argument, "a restore reads the backup twice, so it needs a regular file");
+    Expected<BackupContents> contents = verify_backups(backup_);
+    if (!contents) return std::unexpected(contents.error());
     is_set_ = contents->is_set;
     parts_ = std::move(contents->parts);
     if (!parts_.empty() && group_of(parts_.front()) == routing::kPlacementGroup)
-      return Failure{errc::invalid_argument, "the backup is that of a single node, and not of a group of a host"};
+      return failed(errc::invalid_argument, "the backup is that of a single node, and not of a group of a host");
     const std::vector<GroupId>& named = options_.groups;
     if (named.empty()) return {};
     std::erase_if(parts_, [&](const BackupPart& part) {
@@ -100,7 +99,7 @@ class Restore {
     });
     for (std::size_t i = 0; i < named.size(); ++i) {
       if (i < parts_.size() && group_of(parts_[i]) == named[i]) continue;
-      return Failure{errc::invalid_argument, fmt::format("the backup has no group {}", named[i].value)};
+      return failed(errc::invalid_argument, fmt::format("the backup has no group {}", named[i].value));
     }
     return {};
   }
@@ -119,7 +118,7 @@ class Restore {
   }
 
   /// The reservation refuses the groups that have come from elsewhere.
-  [[nodiscard]] Outcome refuse_second_restore() const {
+  [[nodiscard]] Expected<> refuse_second_restore() const {
     const std::shared_ptr<const placement::ClusterMap> map = cluster_.placer().map().copy();
     for (const BackupPart& part : parts_) {
       const GroupEntry* const entry = map->find(group_of(part));
@@ -145,14 +144,14 @@ class Restore {
   }
 
   /// Refuses the groups that have a quorum, unless the call that this one repeats has restored them.
-  Task<Outcome> replace_lost_groups() {
+  Task<Expected<>> replace_lost_groups() {
     const std::shared_ptr<const placement::ClusterMap> map = cluster_.placer().map().copy();
     const auto is_replaced = [](const auto& each) { return !each.second.ancestors.empty(); };
     is_in_place_ = !options_.groups.empty() || std::any_of(map->groups.begin(), map->groups.end(), is_replaced);
     Inquiry inquiry{{existing_groups(), {}, std::min(left(), kSilenceTimeouts * cluster_.placer().timeout())}};
-    if (inquiry.options.groups.empty()) co_return std::nullopt;
+    if (inquiry.options.groups.empty()) co_return {};
     const Assessment found = co_await assess(cluster_, inquiry);
-    if (found.failure) co_return found.failure;
+    if (!found.outcome) co_return found.outcome;
     placement::Replace replace;
     for (const BackupPart& part : parts_) {
       const auto is_it = [&part](const Choice& each) { return each.group == group_of(part); };
@@ -174,16 +173,15 @@ class Restore {
     }
     is_in_place_ = is_in_place_ || !replace.groups.empty();
     for (const placement::ReplaceGroup& each : replace.groups) cluster_.open_restores().begin(each.group, each.source);
-    Outcome failure = co_await cluster_.run(std::move(replace), left());
-    co_return failure;
+    co_return co_await cluster_.run(std::move(replace), left());
   }
 
-  [[nodiscard]] static Failure refusal_of(const BackupPart& part, const std::string& sentence) {
-    return {errc::invalid_argument, fmt::format("the cluster has a group {} already. {}", group_of(part).value,
-                                                sentence.substr(0, sentence.size() - 1))};
+  [[nodiscard]] static std::unexpected<Failure> refusal_of(const BackupPart& part, const std::string& sentence) {
+    return failed(errc::invalid_argument, fmt::format("the cluster has a group {} already. {}", group_of(part).value,
+                                                      sentence.substr(0, sentence.size() - 1)));
   }
 
-  Task<Outcome> restore_part(const BackupPart& part) {
+  Task<Expected<>> restore_part(const BackupPart& part) {
     const GroupId group = group_of(part);
     const HostSetup& setup = local_.setup;
     const std::optional<Incarnation> decided = cluster_.placer().map().read([&](const placement::ClusterMap& map) {
@@ -192,22 +190,21 @@ class Restore {
                           entry->members.has(setup.id) && entry->source == source_of(part);
       return is_due ? std::optional(entry->founder) : std::nullopt;
     });
-    if (!decided) co_return std::nullopt;
+    if (!decided) co_return {};
     const bool has_founder = *decided != Incarnation{};
     const std::function<bool(Incarnation)> is_restored = [&](Incarnation founder) {
       return !has_founder || founder == *decided;
     };
-    const std::function<Outcome(Storage&)> write = [&](Storage& storage) {
+    const std::function<Expected<>(Storage&)> write = [&](Storage& storage) {
       std::string reason;
       const Incarnation incarnation = has_founder ? *decided : Incarnation{local_.process.draw()};
       const RestoredNode node{
           {setup.cluster, group, setup.id, incarnation}, own_address(setup), local_.process.wall_time()};
       const std::error_code error = restore_backup(*open_part(backup_, part), storage, node, &reason).error();
-      return error ? Outcome(failure_of(error, fmt::format("group {} could not be restored", group.value), reason))
-                   : Outcome();
+      return error ? failure_of(error, fmt::format("group {} could not be restored", group.value), reason)
+                   : Expected<>();
     };
-    Outcome failure = co_await local_.restore(group, is_restored, write);
-    co_return failure;
+    co_return co_await local_.restore(group, is_restored, write);
   }
 
   HostCluster& cluster_;
@@ -223,10 +220,9 @@ class Restore {
 
 }  // namespace
 
-Task<Outcome> restore_groups(HostCluster& cluster, File& backup, PlacementOptions options) {
+Task<Expected<>> restore_groups(HostCluster& cluster, File& backup, PlacementOptions options) {
   Restore restore(cluster, backup, std::move(options));
-  Outcome failure = co_await restore.run();
-  co_return failure;
+  co_return co_await restore.run();
 }
 
 }  // namespace libraft::hosting

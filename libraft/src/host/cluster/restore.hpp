@@ -9,6 +9,7 @@
 namespace libraft::hosting {
 
 /// See Placement::restore. The groups of `options` are ascending.
-[[nodiscard]] LIBRAFT_EXPORT Task<Outcome> restore_groups(HostCluster& cluster, File& backup, PlacementOptions options);
+[[nodiscard]] LIBRAFT_EXPORT Task<Expected<>> restore_groups(HostCluster& cluster, File& backup,
+                                                             PlacementOptions options);
 
 }  // namespace libraft::hosting

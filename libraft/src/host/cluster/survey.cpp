@@ -101,41 +101,36 @@ void show_group(HostCluster& cluster, GroupId group, bool has_quorum, const Room
   }
 }
 
-Task<Outcome> recover_placement(HostCluster& cluster, host_rpc::RecoveryWanted::Group wanted) {
+Task<Expected<>> recover_placement(HostCluster& cluster, host_rpc::RecoveryWanted::Group wanted) {
   const Duration timeout = kRecoveryTimeouts * cluster.placer().timeout();
-  const task::Future<Outcome> opened;
-  cluster.placer().recover(wanted.founder, timeout, [opened](Outcome end) { opened.set(std::move(end)); });
-  Outcome failure = co_await opened.get();
+  const task::Future<Expected<>> opened;
+  cluster.placer().recover(wanted.founder, timeout, [opened](Expected<> end) { opened.set(std::move(end)); });
+  Expected<> done = co_await opened.get();
   const placement::Operation note = placement::NoteRecovery{wanted.founder, wanted.parent};
-  if (!failure) failure = co_await cluster.run(note, timeout);
-  co_return failure;
+  if (!done) co_return done;
+  co_return co_await cluster.run(note, timeout);
 }
 
-Task<Outcome> recover_one(HostCluster& cluster, host_rpc::RecoveryWanted::Group wanted) {
+Task<Expected<>> recover_one(HostCluster& cluster, host_rpc::RecoveryWanted::Group wanted) {
   const Surveyed present = show_node(cluster, wanted.group).value_or(Surveyed());
-  if (present.condition == Surveyed::Condition::starting) co_return Failure{errc::timeout, "the replica is starting"};
+  if (present.condition == Surveyed::Condition::starting) co_return failed(errc::timeout, "the replica is starting");
   const bool is_recovered = present.founder == wanted.founder;
   const bool is_as_planned = !present.knows_leader && (present.last == LogId{} || present.founder == wanted.parent);
   if (!base::supersedes(wanted.founder, wanted.parent) || (!is_recovered && !is_as_planned)) {
-    co_return Failure{errc::cancelled, fmt::format("{} has changed on host {} since the plan was made. Make a new one",
-                                                   name_of(wanted.group), cluster.local().setup.id.value)};
+    co_return failed(errc::cancelled, fmt::format("{} has changed on host {} since the plan was made. Make a new one",
+                                                  name_of(wanted.group), cluster.local().setup.id.value));
   }
-  Outcome failure;
-  if (wanted.group == kPlacementGroup) {
-    failure = co_await recover_placement(cluster, wanted);
-    co_return failure;
-  }
+  if (wanted.group == kPlacementGroup) co_return co_await recover_placement(cluster, wanted);
   if (cluster.placer().is_in_use())
-    co_return Failure{errc::cancelled, "the hosts have a placement by now. Make a new plan"};
+    co_return failed(errc::cancelled, "the hosts have a placement by now. Make a new plan");
   placement::Branch unused;
-  failure = co_await cluster.local().recover(wanted.group, wanted.founder, unused);
-  if (failure) co_return failure;
+  if (auto done = co_await cluster.local().recover(wanted.group, wanted.founder, unused); !done) co_return done;
   const task::Future<std::error_code> led;
   const Duration timeout = kRecoveryTimeouts * cluster.placer().timeout();
   if (cluster.nodes().visit(wanted.group,
                             [&](node::Node& node) { node.wait_leader(timeout, task::completion_of<NodeId>(led)); }))
     co_await led.within(cluster.placer().timeout());
-  co_return std::nullopt;
+  co_return {};
 }
 
 }  // namespace
@@ -181,10 +176,9 @@ Task<Answer> survey(HostCluster& cluster, host_rpc::SurveyWanted wanted) {
 }
 
 Task<Answer> recover_here(HostCluster& cluster, host_rpc::RecoveryWanted wanted) {
-  Outcome outcome;
+  Expected<> outcome;
   for (const host_rpc::RecoveryWanted::Group& group : wanted.groups) {
-    const Outcome failure = co_await recover_one(cluster, group);
-    keep_first(outcome, failure);
+    keep_first(outcome, co_await recover_one(cluster, group));
   }
   host_rpc::RecoveryResult result{wanted.id, {}, {}};
   result.error = hand_out(outcome, &result.reason);

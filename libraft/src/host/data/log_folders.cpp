@@ -27,10 +27,6 @@ Result<std::string> text_of(FileSystem& files, const std::string& path) {
   return text.error() == std::errc::no_such_file_or_directory ? std::string() : text;
 }
 
-Failure failure_at(const std::string& path, std::error_code error) {
-  return {error, path + ": " + error.message()};
-}
-
 std::string lost_log_path(const std::string& folder, int number) {
   return number == 1 ? folder + "/log.damaged" : fmt::format("{}/log.damaged.{}", folder, number);
 }
@@ -57,22 +53,22 @@ LogFolders::LogFolders(const HostSetup& setup, Process& process, const SharedLog
 
 std::error_code LogFolders::open() {
   const std::lock_guard lock(mutex_);
-  const Outcome failure = open_all();
-  if (failure) detail_ = failure->reason;
-  return failure ? failure->error : std::error_code{};
+  const Expected<> done = open_all();
+  if (!done) detail_ = done.error().reason;
+  return hand_out(done, nullptr);
 }
 
-Outcome LogFolders::open_all() {
+Expected<> LogFolders::open_all() {
   List listed;
   List lost;
-  if (Outcome failure = read_list(kListName, listed)) return failure;
-  if (Outcome failure = read_list(kLostListName, lost)) return failure;
-  if (Outcome failure = read_ids()) return failure;
+  if (auto done = read_list(kListName, listed); !done) return done;
+  if (auto done = read_list(kLostListName, lost); !done) return done;
+  if (auto done = read_ids(); !done) return done;
   // A crash may have come between setting a log aside and making a new one.
   std::size_t unfinished = 0;
   for (const Folder& folder : folders_) {
     const std::size_t before = lost_logs_.size();
-    if (Outcome failure = find_lost_logs(folder)) return failure;
+    if (auto done = find_lost_logs(folder); !done) return done;
     if (lost_logs_.size() != before && !base::is_folder_of_host(files_, folder.path)) ++unfinished;
   }
   for (const std::string& path : lost_logs_)
@@ -80,21 +76,21 @@ Outcome LogFolders::open_all() {
   const std::vector<std::string> doubts = doubts_about(listed, lost);
   for (const std::string& doubt : doubts) {
     if (!accepts_loss_ && doubts.size() > unfinished)
-      return Failure{errc::invalid_options, doubt + ". If its data are lost, set `cluster_exists`"};
+      return failed(errc::invalid_options, doubt + ". If its data are lost, set `cluster_exists`");
     note(doubt + ". Its groups count as lost");
   }
   for (std::size_t number = 0; number < folders_.size(); ++number) {
-    if (Outcome failure = open_log(number)) return failure;
+    if (auto done = open_log(number); !done) return done;
   }
   return write_ids(listed, lost);
 }
 
-Outcome LogFolders::find_lost_logs(const Folder& folder) {
+Expected<> LogFolders::find_lost_logs(const Folder& folder) {
   for (int number = 1, last = 0; number <= last + kLostLogGapMax; ++number) {
     const std::string path = lost_log_path(folder.path, number);
     const Result<std::vector<std::string>> names = files_.list(path);
     if (names.error() == std::errc::no_such_file_or_directory) continue;
-    if (!names) return failure_at(path, names.error());
+    if (!names) return failure_of(names.error(), path);
     last = number;
     if (!names->empty()) lost_logs_.push_back(path);
   }
@@ -126,78 +122,77 @@ std::vector<std::string> LogFolders::doubts_about(const List& listed, const List
   return doubts;
 }
 
-Outcome LogFolders::read_list(const char* name, List& list) const {
+Expected<> LogFolders::read_list(const char* name, List& list) const {
   const std::string path = folders_.front().path + "/" + name;
   const auto text = text_of(files_, path);
-  if (!text) return failure_at(path, text.error());
+  if (!text) return failure_of(text.error(), path);
   std::istringstream lines(*text);
   for (std::string id; lines >> id;) std::getline(lines >> std::ws, list[id]);
   return {};
 }
 
-Outcome LogFolders::read_ids() {
+Expected<> LogFolders::read_ids() {
   for (Folder& folder : folders_) {
     const std::string id_path = folder.path + "/" + kIdName;
     const auto id = text_of(files_, id_path);
-    if (!id) return failure_at(id_path, id.error());
+    if (!id) return failure_of(id.error(), id_path);
     std::istringstream(*id) >> folder.id;
     const Folder& same =
         *std::find_if(folders_.begin(), folders_.end(), [&](const Folder& each) { return each.id == folder.id; });
     if (!folder.id.empty() && &same != &folder) {
-      return Failure{errc::invalid_options,
-                     fmt::format("{} and {} are the same folder, or copies. List only one", same.path, folder.path)};
+      return failed(errc::invalid_options,
+                    fmt::format("{} and {} are the same folder, or copies. List only one", same.path, folder.path));
     }
   }
   if (folders_.front().id.empty()) return {};
-  return Failure{errc::invalid_options,
-                 folders_.front().path + " is one of the `more_folders` of a host. Keep the first folder in `folder`"};
+  return failed(errc::invalid_options,
+                folders_.front().path + " is one of the `more_folders` of a host. Keep the first folder in `folder`");
 }
 
-Outcome LogFolders::open_log(std::size_t number) {
+Expected<> LogFolders::open_log(std::size_t number) {
   Folder& folder = folders_[number];
   std::error_code error = folder.log->open();
   if (error == errc::corrupt_data && has_peers_) {
-    if (Outcome failure = set_aside(folder)) return failure;
+    if (auto done = set_aside(folder); !done) return done;
     error = folder.log->open();
   }
-  if (error) return Failure{error, folder.log->error_detail()};
+  if (error) return failed(error, folder.log->error_detail());
   // A new log may wait for space. But a folder with an id and without a log would count as lost after a restart.
   if (folders_.size() > 1 && !base::is_folder_of_host(files_, folder.path))
-    return failure_at(folder.path, errc::no_space);
+    return failure_of(errc::no_space, folder.path);
   note(folder.log->error_detail());
   const std::vector<GroupId> groups = folder.log->groups();
   if (number != 0 && folder.id.empty() && !groups.empty()) {
-    return Failure{errc::invalid_options,
-                   folder.path + " has the groups of another host, or has lost its file folder_id"};
+    return failed(errc::invalid_options,
+                  folder.path + " has the groups of another host, or has lost its file folder_id");
   }
-  if (Outcome failure = check_owner(folder)) return failure;
+  if (auto done = check_owner(folder); !done) return done;
   folder.groups = groups.size();
   for (const GroupId group : groups) {
     const std::size_t home = homes_.try_emplace(group, number).first->second;
     if (home == number) continue;
     repeated_.insert(group);
     if (folders_[home].log->identity_of(group) != folder.log->identity_of(group)) continue;
-    return Failure{errc::invalid_options,
-                   fmt::format("group {} is in both {} and {}. Empty the folder that is outdated", group.value,
-                               folders_[home].path, folder.path)};
+    return failed(errc::invalid_options, fmt::format("group {} is in both {} and {}. Empty the folder that is outdated",
+                                                     group.value, folders_[home].path, folder.path));
   }
   return {};
 }
 
 /// Nothing tells the votes of such a log, so its groups must come back as after a lost disk (§3.8).
-Outcome LogFolders::set_aside(Folder& folder) {
+Expected<> LogFolders::set_aside(Folder& folder) {
   std::string aside;
   for (int number = 1;; ++number) {
     aside = lost_log_path(folder.path, number);
     const Result<bool> exists = files_.exists(aside);
-    if (!exists) return failure_at(aside, exists.error());
+    if (!exists) return failure_of(exists.error(), aside);
     if (!*exists) break;
   }
   std::error_code error = files_.rename(folder.path + "/log", aside);
   if (!error) error = files_.sync_directory(folder.path);
   if (error)
-    return Failure{errc::corrupt_data,
-                   fmt::format("{}. It could not be set aside: {}", folder.log->error_detail(), error.message())};
+    return failed(errc::corrupt_data,
+                  fmt::format("{}. It could not be set aside: {}", folder.log->error_detail(), error.message()));
   note(fmt::format("{}. The host keeps these files in {}, and goes on as with a lost disk", folder.log->error_detail(),
                    aside));
   folder.log = process_.make_log(folder.path + "/log", options_);
@@ -206,19 +201,19 @@ Outcome LogFolders::set_aside(Folder& folder) {
 }
 
 /// An older release let a host with a wrong id add groups. If some groups are those of this host, only the others fail.
-Outcome LogFolders::check_owner(const Folder& folder) const {
+Expected<> LogFolders::check_owner(const Folder& folder) const {
   const std::vector<Identity> stored = folder.log->identities();
   const auto is_own = [this](const Identity& each) { return each.cluster == cluster_ && each.node == self_; };
   if (stored.empty() || std::any_of(stored.begin(), stored.end(), is_own)) return {};
-  return Failure{
+  return failed(
       errc::identity_mismatch,
       fmt::format("{} belongs to host {} of cluster {:016x}, but this is host {} of cluster {:016x}. Check "
                   "`id`, `cluster` and `folder`",
-                  folder.path, stored.front().node.value, stored.front().cluster.value, self_.value, cluster_.value)};
+                  folder.path, stored.front().node.value, stored.front().cluster.value, self_.value, cluster_.value));
 }
 
 /// A new id is first listed as pending. So after a crash, the list knows each id, and demands none that is missing.
-Outcome LogFolders::write_ids(const List& listed, const List& lost) {
+Expected<> LogFolders::write_ids(const List& listed, const List& lost) {
   List pending;
   List wanted;
   std::vector<const Folder*> added;
@@ -234,23 +229,23 @@ Outcome LogFolders::write_ids(const List& listed, const List& lost) {
   for (const auto& [id, path] : listed) {
     if (id.front() != kPendingSign && !wanted.contains(id)) missing[id] = path;
   }
-  if (Outcome failure = missing == lost ? Outcome() : write_list(kLostListName, missing)) return failure;
-  if (Outcome failure = added.empty() ? Outcome() : write_list(kListName, pending)) return failure;
+  if (auto done = missing == lost ? Expected<>() : write_list(kLostListName, missing); !done) return done;
+  if (auto done = added.empty() ? Expected<>() : write_list(kListName, pending); !done) return done;
   for (const Folder* const folder : added) {
     if (const auto error = replace_file(files_, folder->path, kIdName, folder->id + "\n"))
-      return failure_at(folder->path, error);
+      return failure_of(error, folder->path);
   }
-  return wanted == listed && added.empty() ? Outcome() : write_list(kListName, wanted);
+  return wanted == listed && added.empty() ? Expected<>() : write_list(kListName, wanted);
 }
 
-Outcome LogFolders::write_list(const char* name, const List& list) {
+Expected<> LogFolders::write_list(const char* name, const List& list) {
   std::string text;
   for (auto [id, path] : list) {
     std::replace(path.begin(), path.end(), '\n', ' ');
     text += fmt::format("{} {}\n", id, path);
   }
   const std::error_code error = replace_file(files_, folders_.front().path, name, text);
-  return error ? Outcome(failure_at(folders_.front().path, error)) : Outcome();
+  return error ? failure_of(error, folders_.front().path) : Expected<>();
 }
 
 void LogFolders::note(const std::string& sentence) {

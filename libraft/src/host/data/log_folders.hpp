@@ -68,17 +68,17 @@ class LogFolders {
     std::size_t groups = 0;
   };
 
-  [[nodiscard]] Outcome open_all();
-  [[nodiscard]] Outcome find_lost_logs(const Folder& folder);
-  [[nodiscard]] Outcome read_list(const char* name, List& list) const;
-  [[nodiscard]] Outcome read_ids();
+  [[nodiscard]] Expected<> open_all();
+  [[nodiscard]] Expected<> find_lost_logs(const Folder& folder);
+  [[nodiscard]] Expected<> read_list(const char* name, List& list) const;
+  [[nodiscard]] Expected<> read_ids();
   /// Returns a sentence for each folder that seems to have lost its data.
   [[nodiscard]] std::vector<std::string> doubts_about(const List& listed, const List& lost) const;
-  [[nodiscard]] Outcome open_log(std::size_t number);
-  [[nodiscard]] Outcome set_aside(Folder& folder);
-  [[nodiscard]] Outcome check_owner(const Folder& folder) const;
-  [[nodiscard]] Outcome write_ids(const List& listed, const List& lost);
-  [[nodiscard]] Outcome write_list(const char* name, const List& list);
+  [[nodiscard]] Expected<> open_log(std::size_t number);
+  [[nodiscard]] Expected<> set_aside(Folder& folder);
+  [[nodiscard]] Expected<> check_owner(const Folder& folder) const;
+  [[nodiscard]] Expected<> write_ids(const List& listed, const List& lost);
+  [[nodiscard]] Expected<> write_list(const char* name, const List& list);
   [[nodiscard]] const Folder* folder_of(GroupId group, Incarnation replica) const;
   void note(const std::string& sentence);
 

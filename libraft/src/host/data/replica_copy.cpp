@@ -22,7 +22,7 @@ void describe_copy(const Damage& found, SetAsideRecord& record) {
 }
 
 /// The placement group has a wal_storage already. Its files are copied as they are, with any damage.
-Outcome copy_placement(const ReplicaStore& store, const std::string& folder, SetAsideRecord& record) {
+Expected<> copy_placement(const ReplicaStore& store, const std::string& folder, SetAsideRecord& record) {
   FileSystem& files = store.files();
   const Result<std::vector<std::string>> names = names_in(files, store.placement_folder());
   if (!names) return failure_of(names.error(), store.placement_folder());
@@ -32,13 +32,12 @@ Outcome copy_placement(const ReplicaStore& store, const std::string& folder, Set
   }
   if (!error) error = files.sync_directory(folder);
   if (error) return failure_of(error, folder);
-  std::string reason;
   const std::unique_ptr<Storage> copy = store.wal(folder);
-  const Result<storage::OldData> old = storage::open_old_data(*copy, true, reason);
+  const Expected<storage::OldData> old = storage::open_old_data(*copy, true);
   if (old) describe_copy(old->found, record);
-  if (old || old.error() == errc::not_formatted) return {};
+  if (old || old.error().error == errc::not_formatted) return {};
   record.is_damaged = true;
-  return old.error() == errc::corrupt_data ? Outcome() : Failure{old.error(), reason};
+  return old.error().error == errc::corrupt_data ? Expected<>() : std::unexpected(old.error());
 }
 
 class GroupCopy {
@@ -46,14 +45,14 @@ class GroupCopy {
   GroupCopy(const ReplicaStore& store, const std::string& folder, SetAsideRecord& record)
       : store_(store), folder_(folder), record_(record), from_(store.logs()->storage(record.group, record.occupant)) {}
 
-  Outcome run() {
-    const Result<storage::OldData> old = storage::open_old_data(*from_, true, reason_);
-    if (!old) return Failure{old.error(), reason_};
+  Expected<> run() {
+    const Expected<storage::OldData> old = storage::open_old_data(*from_, true);
+    if (!old) return std::unexpected(old.error());
     salvage_ = old->salvage;
     describe_copy(old->found, record_);
-    if (const auto error = copy_intact_part(old->found.state)) return Failure{error, reason_};
+    if (auto done = copy_intact_part(old->found.state); !done) return done;
     const std::error_code error = record_.is_damaged ? copy_rest(old->found) : std::error_code{};
-    return error ? Outcome(failure_of(error, folder_)) : Outcome();
+    return error ? failure_of(error, folder_) : Expected<>();
   }
 
  private:
@@ -61,12 +60,8 @@ class GroupCopy {
     return salvage_ != nullptr ? salvage_->read(first, last, storage::kCopyBytes)
                                : from_->read(first, last, storage::kCopyBytes);
   }
-  std::error_code fail(std::error_code error, const char* what, const Storage& where) {
-    reason_ = storage::reason_of(error, what, where);
-    return error;
-  }
 
-  std::error_code copy_intact_part(const RecoveredState& state) {
+  Expected<> copy_intact_part(const RecoveredState& state) {
     const std::unique_ptr<Storage> to = store_.wal(folder_, state.log_bytes);
     const bool has_genesis = !state.configurations.empty() && state.configurations.front().at == LogId{};
     WriteBatch votes;
@@ -74,20 +69,20 @@ class GroupCopy {
     std::error_code error = to->open().error();
     if (!error) error = to->format(state.identity, has_genesis ? state.configurations.front().value : Configuration());
     if (!error) error = to->write(votes);
-    if (error) return fail(error, "the copy could not be written", *to);
+    if (error) return storage::failed_in(*to, error, "the copy could not be written");
     LogIndex copied;
     if (state.snapshot) {
       const auto reader = salvage_ != nullptr ? salvage_->snapshot() : from_->newest_snapshot();
-      if (!reader) return fail(reader.error(), "the snapshot could not be opened", *from_);
-      if (error = storage::copy_snapshot(**reader, *state.snapshot, {*from_, *to}, reason_); error) return error;
+      if (!reader) return storage::failed_in(*from_, reader.error(), "the snapshot could not be opened");
+      if (auto done = storage::copy_snapshot(**reader, *state.snapshot, {*from_, *to}); !done) return done;
       copied = state.snapshot->last.index;
     }
     while (copied < record_.last.index) {
       const Result<std::vector<Entry>> entries = read(next(copied), record_.last.index);
-      if (!entries) return fail(entries.error(), "the log could not be read", *from_);
+      if (!entries) return storage::failed_in(*from_, entries.error(), "the log could not be read");
       WriteBatch batch;
       batch.entries = *entries;
-      if (error = to->write(batch); error) return fail(error, "the copy could not be written", *to);
+      if (error = to->write(batch); error) return storage::failed_in(*to, error, "the copy could not be written");
       copied = entries->back().id.index;
     }
     return {};
@@ -129,12 +124,11 @@ class GroupCopy {
   SetAsideRecord& record_;
   const std::unique_ptr<Storage> from_;
   Salvage* salvage_ = nullptr;
-  std::string reason_;
 };
 
 }  // namespace
 
-Outcome copy_replica(const ReplicaStore& store, const std::string& folder, SetAsideRecord& record) {
+Expected<> copy_replica(const ReplicaStore& store, const std::string& folder, SetAsideRecord& record) {
   return record.group == routing::kPlacementGroup ? copy_placement(store, folder, record)
                                                   : GroupCopy(store, folder, record).run();
 }
@@ -142,8 +136,7 @@ Outcome copy_replica(const ReplicaStore& store, const std::string& folder, SetAs
 ReplicaExtent measure_replica(const ReplicaStore& store, const SetAsideRecord& record) {
   if (record.group == routing::kPlacementGroup) return {bytes_in(store.files(), store.placement_folder()), {}};
   const std::unique_ptr<Storage> replica = store.logs()->storage(record.group, record.occupant);
-  std::string ignored;
-  const Result<storage::OldData> old = storage::open_old_data(*replica, true, ignored);
+  const Expected<storage::OldData> old = storage::open_old_data(*replica, true);
   if (!old) return {};
   const RecoveredState& state = old->found.state;
   return {state.log_bytes + (state.snapshot ? state.snapshot->size : 0), storage::survivor_of(old->found).last};

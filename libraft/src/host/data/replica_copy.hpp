@@ -13,7 +13,7 @@ namespace libraft::hosting {
 ///
 /// The storage of the copy has the snapshot and the entries that follow it without a gap. The intact entries behind a
 /// gap go to the file `entries.damaged`, and a damaged snapshot to `snapshot.damaged`.
-[[nodiscard]] Outcome copy_replica(const ReplicaStore& store, const std::string& folder, SetAsideRecord& record);
+[[nodiscard]] Expected<> copy_replica(const ReplicaStore& store, const std::string& folder, SetAsideRecord& record);
 
 struct ReplicaExtent {
   std::uint64_t bytes = 0;  ///< an estimate

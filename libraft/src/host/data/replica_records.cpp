@@ -7,13 +7,13 @@
 namespace libraft::hosting {
 namespace {
 
-Outcome outcome_of_write(std::error_code error, const std::string& folder) {
-  return error ? Outcome(failure_of(error, "the host could not write to " + folder)) : Outcome();
+Expected<> outcome_of_write(std::error_code error, const std::string& folder) {
+  return error ? failure_of(error, "the host could not write to " + folder) : Expected<>();
 }
 
 }  // namespace
 
-Outcome ReplicaRecords::open() {
+Expected<> ReplicaRecords::open() {
   FileSystem& files = store_.files();
   // A process that was killed leaves changes that a power failure could still undo. An earlier step of a record would
   // then take the next replica in that place for the one that it is about.
@@ -51,30 +51,30 @@ std::vector<GroupId> ReplicaRecords::founded_groups() const {
 
 // A replica stays in its place.
 
-Outcome ReplicaRecords::note_founded(Groups groups) {
+Expected<> ReplicaRecords::note_founded(Groups groups) {
   deleted_.withdraw(groups);
   return outcome_of_write(founded_->add(groups), founded_->folder());
 }
 
-Outcome ReplicaRecords::decline(Groups groups) {
+Expected<> ReplicaRecords::decline(Groups groups) {
   return outcome_of_write(declined_->add(groups), declined_->folder());
 }
 
-Outcome ReplicaRecords::end_decline(Groups groups) {
+Expected<> ReplicaRecords::end_decline(Groups groups) {
   return outcome_of_write(declined_->erase(groups), declined_->folder());
 }
 
-Outcome ReplicaRecords::mark_foreign(Groups groups) {
+Expected<> ReplicaRecords::mark_foreign(Groups groups) {
   return outcome_of_write(foreign_.add(groups), setup_.folder);
 }
 
-Outcome ReplicaRecords::admit(std::vector<GroupId> groups) {
+Expected<> ReplicaRecords::admit(std::vector<GroupId> groups) {
   return outcome_of_write(foreign_.erase(std::move(groups)), setup_.folder);
 }
 
 // A replica leaves its place.
 
-Outcome ReplicaRecords::prepare_deletion(std::vector<GroupId>& groups) {
+Expected<> ReplicaRecords::prepare_deletion(std::vector<GroupId>& groups) {
   std::erase_if(groups, [this](GroupId group) {
     const Result<bool> is_noted = is_founded(group);
     return !is_noted || !*is_noted;
@@ -82,23 +82,21 @@ Outcome ReplicaRecords::prepare_deletion(std::vector<GroupId>& groups) {
   return tombstones_.add_for(*store_.logs(), groups, Tombstones::Log::plain);
 }
 
-Outcome ReplicaRecords::delete_replica(GroupId group) {
+Expected<> ReplicaRecords::delete_replica(GroupId group) {
   // The place may have a part of a replica that is being set aside, and whose copy is not complete yet.
-  Outcome failure = set_aside_.settle(group);
-  if (failure) return failure;
-  for (const Incarnation replica : store_.replicas_of(group)) keep_first(failure, store_.remove(group, replica));
-  return failure;
+  Expected<> done = set_aside_.settle(group);
+  if (!done) return done;
+  for (const Incarnation replica : store_.replicas_of(group)) keep_first(done, store_.remove(group, replica));
+  return done;
 }
 
-Outcome ReplicaRecords::set_aside(SetAsideRecord record) {
+Expected<> ReplicaRecords::set_aside(SetAsideRecord record) {
   const GroupId group = record.group;
-  const Outcome failure = set_aside_.add(std::move(record));
-  return failure ? failure : unmark_if_gone(group);
+  return set_aside_.add(std::move(record)).and_then([&] { return unmark_if_gone(group); });
 }
 
-Outcome ReplicaRecords::settle(GroupId group) {
-  const Outcome failure = set_aside_.settle(group);
-  return failure ? failure : unmark_if_gone(group);
+Expected<> ReplicaRecords::settle(GroupId group) {
+  return set_aside_.settle(group).and_then([&] { return unmark_if_gone(group); });
 }
 
 void ReplicaRecords::forget(std::vector<GroupId> groups, const placement::GroupRanges& all_forgotten) {
@@ -111,22 +109,22 @@ void ReplicaRecords::forget(std::vector<GroupId> groups, const placement::GroupR
   static_cast<void>(founded_->erase(stored));
 }
 
-Outcome ReplicaRecords::unmark_if_gone(GroupId group) {
-  return foreign_.contains(group) && store_.replicas_of(group).empty() ? admit({group}) : Outcome();
+Expected<> ReplicaRecords::unmark_if_gone(GroupId group) {
+  return foreign_.contains(group) && store_.replicas_of(group).empty() ? admit({group}) : Expected<>();
 }
 
 // A replica is set aside.
 
-Outcome ReplicaRecords::recover(SetAsideRecord record, Incarnation founder, placement::Branch& branch) {
+Expected<> ReplicaRecords::recover(SetAsideRecord record, Incarnation founder, placement::Branch& branch) {
   return set_aside_.recover(std::move(record), founder, branch);
 }
 
-Outcome ReplicaRecords::prepare_discard(const SetAside::Item& item) {
+Expected<> ReplicaRecords::prepare_discard(const SetAside::Item& item) {
   const SetAsideRecord& record = item.record;
   if (record.step != SetAsideRecord::Step::stopped || record.group == GroupId{}) return settle(record.group);
   // Without room for a tombstone, the replica counts as a lost disk.
-  Outcome unwritten = tombstones_.add_for(*store_.logs(), {&record.group, 1}, log_of(record));
-  if (unwritten && unwritten->error != errc::no_space) return unwritten;
+  Expected<> written = tombstones_.add_for(*store_.logs(), {&record.group, 1}, log_of(record));
+  if (!written && written.error().error != errc::no_space) return written;
   return store_.remove(record.group, record.occupant);
 }
 

@@ -40,7 +40,7 @@ class LIBRAFT_EXPORT ReplicaRecords {
       : setup_(setup), store_(store), set_aside_(setup, process, store, tombstones_) {}
 
   /// Call it when the store is open.
-  [[nodiscard]] Outcome open();
+  [[nodiscard]] Expected<> open();
 
   [[nodiscard]] Result<bool> is_founded(GroupId group) const;
   /// Leaves out the deleted ones, and all after an error.
@@ -54,26 +54,26 @@ class LIBRAFT_EXPORT ReplicaRecords {
 
   /// Call it before a replica joins a group that exists, and before one stops for good. A host that removes a replica
   /// forgets its votes and entries. If a majority did so and created the group again, it would bootstrap a second one.
-  [[nodiscard]] Outcome note_founded(Groups groups);
+  [[nodiscard]] Expected<> note_founded(Groups groups);
   /// The user removes these replicas, so the placement must not create them again.
-  [[nodiscard]] Outcome decline(Groups groups);
-  [[nodiscard]] Outcome end_decline(Groups groups);
+  [[nodiscard]] Expected<> decline(Groups groups);
+  [[nodiscard]] Expected<> end_decline(Groups groups);
   /// The host leaves its cluster. The next one must adopt none of these replicas.
-  [[nodiscard]] Outcome mark_foreign(Groups groups);
+  [[nodiscard]] Expected<> mark_foreign(Groups groups);
   /// The placement has found these replicas to be its own.
-  [[nodiscard]] Outcome admit(std::vector<GroupId> groups);
+  [[nodiscard]] Expected<> admit(std::vector<GroupId> groups);
   /// The durable state of the newest replica that is set aside keeps the group from starting.
   void note_in_the_way(GroupId group) { set_aside_.note_in_the_way(group); }
 
   // A replica leaves its place.
 
   /// Call it before delete_replica(). Leaves out of `groups` those that the host could still bootstrap.
-  [[nodiscard]] Outcome prepare_deletion(std::vector<GroupId>& groups);
-  [[nodiscard]] Outcome delete_replica(GroupId group);
+  [[nodiscard]] Expected<> prepare_deletion(std::vector<GroupId>& groups);
+  [[nodiscard]] Expected<> delete_replica(GroupId group);
   /// See SetAside::add().
-  [[nodiscard]] Outcome set_aside(SetAsideRecord record);
+  [[nodiscard]] Expected<> set_aside(SetAsideRecord record);
   /// Completes or undoes what a crash or an error has interrupted. Call it before a node starts in that place.
-  [[nodiscard]] Outcome settle(GroupId group);
+  [[nodiscard]] Expected<> settle(GroupId group);
 
   /// No host has a replica of these groups, so their ids replace their records. What an error leaves does no
   /// harm, and goes after the next start.
@@ -82,18 +82,16 @@ class LIBRAFT_EXPORT ReplicaRecords {
   // A replica is set aside.
 
   /// See SetAside::recover().
-  [[nodiscard]] Outcome recover(SetAsideRecord record, Incarnation founder, placement::Branch& branch);
+  [[nodiscard]] Expected<> recover(SetAsideRecord record, Incarnation founder, placement::Branch& branch);
   /// See SetAside::replay().
-  [[nodiscard]] Result<std::unique_ptr<Storage>> replay(const std::string& id, std::string& reason) {
-    return set_aside_.replay(id, reason);
-  }
+  [[nodiscard]] Expected<std::unique_ptr<Storage>> replay(const std::string& id) { return set_aside_.replay(id); }
   /// Frees the place of a replica that is about to be discarded. That needs no room for a copy.
-  [[nodiscard]] Outcome prepare_discard(const SetAside::Item& item);
-  [[nodiscard]] Outcome discard(const std::string& id) { return set_aside_.discard(id); }
+  [[nodiscard]] Expected<> prepare_discard(const SetAside::Item& item);
+  [[nodiscard]] Expected<> discard(const std::string& id) { return set_aside_.discard(id); }
 
  private:
   /// A mark must not outlive its replica, because it would keep the next one from serving.
-  [[nodiscard]] Outcome unmark_if_gone(GroupId group);
+  [[nodiscard]] Expected<> unmark_if_gone(GroupId group);
 
   const HostSetup& setup_;
   ReplicaStore& store_;

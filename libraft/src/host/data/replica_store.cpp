@@ -22,7 +22,7 @@ std::string own_address(const HostSetup& setup) {
   return std::find_if(setup.members.begin(), setup.members.end(), is_self)->address;
 }
 
-Outcome ReplicaStore::open(const SharedLogOptions& options, std::string& remarks) {
+Expected<> ReplicaStore::open(const SharedLogOptions& options, std::string& remarks) {
   constexpr std::uint64_t kSmallSegmentBytes = 256u << 10;
   files_ = options.files;
   segment_bytes_ = std::min(options.segment_bytes, kSmallSegmentBytes);
@@ -32,8 +32,8 @@ Outcome ReplicaStore::open(const SharedLogOptions& options, std::string& remarks
   for (const std::string& folder : folders) {
     const auto names = files_->list(folder);
     if (!names || std::none_of(names->begin(), names->end(), is_of_node)) continue;
-    return Failure{errc::invalid_options,
-                   folder + " has the data of a single node, which a host cannot open. Choose another `folder`"};
+    return failed(errc::invalid_options,
+                  folder + " has the data of a single node, which a host cannot open. Choose another `folder`");
   }
   logs_ = std::make_shared<LogFolders>(setup_, process_, options);
   if (const std::error_code error = logs_->open())
@@ -57,10 +57,10 @@ std::vector<Incarnation> ReplicaStore::replicas_of(GroupId group) const {
   return std::vector<Incarnation>(names && names->empty() ? 0 : 1);
 }
 
-Outcome ReplicaStore::remove(GroupId group, Incarnation replica) const {
+Expected<> ReplicaStore::remove(GroupId group, Incarnation replica) const {
   if (group == kPlacementGroup) {
     const std::error_code error = remove_folder(*files_, placement_folder());
-    return error ? Outcome(failure_of(error, placement_folder() + " could not be deleted")) : Outcome();
+    return error ? failure_of(error, placement_folder() + " could not be deleted") : Expected<>();
   }
   const std::error_code error = logs_->remove(group, replica);
   if (!error) return {};
@@ -68,15 +68,13 @@ Outcome ReplicaStore::remove(GroupId group, Incarnation replica) const {
                     logs_->error_detail());
 }
 
-Outcome ReplicaStore::recover(Storage& from, Storage& to, Incarnation founder) const {
+Expected<> ReplicaStore::recover(Storage& from, Storage& to, Incarnation founder) const {
   const RecoveredCluster recovered{setup_.cluster, founder, own_address(setup_), true, process_.wall_time()};
-  std::string reason;
-  const std::error_code error = storage::recover_as(founder, {from, to}, recovered, reason);
-  return error ? Outcome(Failure{error, reason}) : Outcome();
+  return storage::recover_as(founder, {from, to}, recovered);
 }
 
 /// While release 0.11.0 had the file `recovery.ID`, the only whole copy of that group was in the folder `recovery`.
-Outcome ReplicaStore::finish_old_recoveries() const {
+Expected<> ReplicaStore::finish_old_recoveries() const {
   constexpr std::string_view kPrefix = "recovery.";
   const Result<std::vector<std::string>> names = names_in(*files_, setup_.folder);
   if (!names) return failure_of(names.error(), setup_.folder);
@@ -88,13 +86,11 @@ Outcome ReplicaStore::finish_old_recoveries() const {
       continue;
     }
     const std::string copy = setup_.folder + (group == kPlacementGroup ? "/recovery/placement" : "/recovery/group");
-    Outcome failure;
-    for (const Incarnation partial : replicas_of(group)) keep_first(failure, remove(group, partial));
-    if (!failure) failure = recover(*wal(copy), *storage(group), {process_.draw()});
-    if (failure) {
-      return failure_of(failure->error, fmt::format("the recovery of group {} could not be completed", group.value),
-                        failure->reason);
-    }
+    Expected<> done;
+    for (const Incarnation partial : replicas_of(group)) keep_first(done, remove(group, partial));
+    if (done) done = recover(*wal(copy), *storage(group), {process_.draw()});
+    if (!done)
+      return failure_of(done.error(), fmt::format("the recovery of group {} could not be completed", group.value));
     std::error_code error = files_->remove(fmt::format("{}/{}", setup_.folder, name));
     if (!error) error = files_->sync_directory(setup_.folder);
     if (!error) error = remove_folder(*files_, copy);

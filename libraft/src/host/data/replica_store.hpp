@@ -1,11 +1,10 @@
 // ReplicaStore: the storages of the replicas of a host. The groups of users share its logs.
 //
-// The placement group has a wal_storage of its own. So it takes none of the budget, and a release before 0.11.0, which
-// would start it with the state machine of the user, does not see it.
+// The placement group has a wal_storage of its own. So it takes none of the budget.
 #pragma once
 
 #include "host/data/log_folders.hpp"
-#include "host/outcome.hpp"
+#include "host/failures.hpp"
 #include "host/process.hpp"
 
 #include <libraft/export.hpp>
@@ -24,7 +23,7 @@ class LIBRAFT_EXPORT ReplicaStore {
   ReplicaStore(const HostSetup& setup, Process& process) : setup_(setup), process_(process) {}
 
   /// `options` name a file system. `remarks` receives sentences about what the logs have repaired.
-  [[nodiscard]] Outcome open(const SharedLogOptions& options, std::string& remarks);
+  [[nodiscard]] Expected<> open(const SharedLogOptions& options, std::string& remarks);
   void close() { logs_.reset(); }
 
   [[nodiscard]] FileSystem& files() const { return *files_; }
@@ -38,13 +37,13 @@ class LIBRAFT_EXPORT ReplicaStore {
   /// Mostly has one element or none; see LogFolders::repeated().
   [[nodiscard]] std::vector<Incarnation> replicas_of(GroupId group) const;
   /// A crash may leave a part of the placement group.
-  [[nodiscard]] Outcome remove(GroupId group, Incarnation replica) const;
+  [[nodiscard]] Expected<> remove(GroupId group, Incarnation replica) const;
   /// Copies `from` into the empty storage of `group`, with this host as its only voter and with the incarnation
   /// `founder`.
-  [[nodiscard]] Outcome recover(Storage& from, Storage& to, Incarnation founder) const;
+  [[nodiscard]] Expected<> recover(Storage& from, Storage& to, Incarnation founder) const;
 
  private:
-  [[nodiscard]] Outcome finish_old_recoveries() const;
+  [[nodiscard]] Expected<> finish_old_recoveries() const;
 
   const HostSetup& setup_;
   Process& process_;

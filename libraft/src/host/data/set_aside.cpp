@@ -56,7 +56,7 @@ class SetAside::Unlisted {
 
 // The start.
 
-Outcome SetAside::open() {
+Expected<> SetAside::open() {
   FileSystem& files = store_.files();
   for (const std::string& path : store_.logs()->lost_logs()) {
     Item item;
@@ -71,21 +71,21 @@ Outcome SetAside::open() {
   if (!names) return failure_of(names.error(), folder_);
   for (const std::string& name : *names) {
     const bool is_record = name.ends_with(kRecordSuffix) || name.ends_with(kDiscardedSuffix);
-    if (Outcome failure = is_record ? read(name) : Outcome()) return failure;
+    if (auto done = is_record ? read(name) : Expected<>(); !done) return done;
   }
   // A failure keeps only its group from starting.
   for (const GroupId group : unsettled()) {
-    if (const Outcome failure = settle(group)) log(LogLevel::error, failure->reason);
+    if (const auto done = settle(group); !done) log(LogLevel::error, done.error().reason);
   }
   for (const GroupId group : store_.logs()->repeated()) {
-    if (Outcome failure = choose_among_repeated(group)) return failure;
+    if (auto done = choose_among_repeated(group); !done) return done;
   }
   if (const std::size_t count = items().size(); count != 0)
     log(LogLevel::warning, fmt::format("this host keeps replicas that are set aside: {}", count));
   return {};
 }
 
-Outcome SetAside::read(const std::string& name) {
+Expected<> SetAside::read(const std::string& name) {
   const std::string path = fmt::format("{}/{}", folder_, name);
   const Result<std::string> bytes = read_file(store_.files(), path, kRecordBytesMax);
   if (!bytes && bytes.error() != std::errc::io_error) return failure_of(bytes.error(), path);
@@ -107,7 +107,7 @@ Outcome SetAside::read(const std::string& name) {
 }
 
 /// Each replica has its own incarnation, so the group is safe with any of them. The newest log serves it best.
-Outcome SetAside::choose_among_repeated(GroupId group) {
+Expected<> SetAside::choose_among_repeated(GroupId group) {
   std::vector<std::pair<LogId, Incarnation>> replicas;
   for (const Incarnation replica : store_.replicas_of(group)) {
     std::string reason;
@@ -119,23 +119,23 @@ Outcome SetAside::choose_among_repeated(GroupId group) {
   for (std::size_t i = 0; i + 1 < replicas.size(); ++i) {
     SetAsideRecord record{.group = group, .occupant = replicas[i].second};
     record.reason = "a folder that was missing has returned, and another folder has a newer replica";
-    if (Outcome failure = add_occupant(std::move(record))) return failure;
+    if (auto done = add_occupant(std::move(record)); !done) return done;
   }
   return {};
 }
 
 // Setting aside.
 
-Outcome SetAside::add(SetAsideRecord record) {
+Expected<> SetAside::add(SetAsideRecord record) {
   const Unlisted unlisted(*this, record.group);
-  if (Outcome failure = settle(record.group)) return failure;
+  if (auto done = settle(record.group); !done) return done;
   const std::vector<Incarnation> stored = store_.replicas_of(record.group);
   if (stored.empty()) return {};
   record.occupant = stored.front();
   return add_occupant(std::move(record));
 }
 
-Outcome SetAside::add_occupant(SetAsideRecord record) {
+Expected<> SetAside::add_occupant(SetAsideRecord record) {
   Item item;
   item.id = id_of(std::to_string(record.group.value), process_.draw());
   item.record = std::move(record);
@@ -147,54 +147,54 @@ Outcome SetAside::add_occupant(SetAsideRecord record) {
   return settle(std::move(item));
 }
 
-Outcome SetAside::settle(GroupId group) {
+Expected<> SetAside::settle(GroupId group) {
   for (Item& item : items_of(group)) {
-    if (Outcome failure = settle(std::move(item))) return failure;
+    if (auto done = settle(std::move(item)); !done) return done;
   }
   return {};
 }
 
-Outcome SetAside::settle(Item item) {
+Expected<> SetAside::settle(Item item) {
   const SetAsideRecord& record = item.record;
-  Outcome failure;
-  if (record.step == Step::stopped) failure = copy(item);
-  if (failure && item.last_in_place == LogId{}) {
+  Expected<> done;
+  if (record.step == Step::stopped) done = copy(item);
+  if (!done && item.last_in_place == LogId{}) {
     // An operator who needs room must not take the replica for empty.
     const ReplicaExtent extent = measure_replica(store_, record);
     item.bytes = extent.bytes;
     item.last_in_place = extent.last;
     show(item);
   }
-  if (!failure && (record.step == Step::copied || record.step == Step::recovering)) {
+  if (done && (record.step == Step::copied || record.step == Step::recovering)) {
     const bool is_empty =
         record.step == Step::copied && record.last == LogId{} && !record.is_damaged && !record.has_state;
-    failure = write(item, record.step);
-    if (!failure) failure = store_.remove(record.group, record.occupant);
-    if (!failure) failure = write(item, is_empty ? Step::discarded : Step::kept);
-    if (!failure && is_empty)
+    done = write(item, record.step);
+    if (done) done = store_.remove(record.group, record.occupant);
+    if (done) done = write(item, is_empty ? Step::discarded : Step::kept);
+    if (done && is_empty)
       log(LogLevel::info, fmt::format("deleted the replica of {}, because it is empty", name_of(record.group)));
   }
-  if (!failure && record.step == Step::recovered) {
-    failure = write(item, record.is_damaged ? Step::kept : Step::discarded);
-    if (!failure && !record.is_damaged)
+  if (done && record.step == Step::recovered) {
+    done = write(item, record.is_damaged ? Step::kept : Step::discarded);
+    if (done && !record.is_damaged)
       log(LogLevel::info,
           fmt::format("deleted {}, because the recovery of {} has all of it", item.id, name_of(record.group)));
   }
-  if (!failure && record.step == Step::discarded) failure = erase(item);
-  if (!failure) return {};
-  return failure_of(failure->error, name_of(record.group) + " could not be set aside", failure->reason);
+  if (done && record.step == Step::discarded) done = erase(item);
+  if (done) return {};
+  return failure_of(done.error(), name_of(record.group) + " could not be set aside");
 }
 
-Outcome SetAside::copy(Item& item) {
+Expected<> SetAside::copy(Item& item) {
   SetAsideRecord& record = item.record;
   // Its folder is missing. If that returns, the replica is judged again.
   if (!placement::contains(store_.replicas_of(record.group), record.occupant)) return write(item, Step::discarded);
-  if (Outcome failure = tombstones_.add_for(*store_.logs(), {&record.group, 1}, log_of(record))) return failure;
-  if (Outcome failure = write(item, Step::stopped)) return failure;
+  if (auto done = tombstones_.add_for(*store_.logs(), {&record.group, 1}, log_of(record)); !done) return done;
+  if (auto done = write(item, Step::stopped); !done) return done;
   if (const auto error = remove_folder(store_.files(), folder_of(item))) return failure_of(error, folder_of(item));
-  if (Outcome failure = copy_replica(store_, folder_of(item), record)) {
+  if (auto done = copy_replica(store_, folder_of(item), record); !done) {
     static_cast<void>(remove_folder(store_.files(), folder_of(item)));  // the volume may be full
-    return failure;
+    return done;
   }
   item.bytes = bytes_in(store_.files(), folder_of(item));
   record.step = Step::copied;
@@ -207,7 +207,7 @@ Outcome SetAside::copy(Item& item) {
 }
 
 /// After an error, the disk may have either step. So the group stays unsettled, and the next attempt writes again.
-Outcome SetAside::write(Item& item, Step step) {
+Expected<> SetAside::write(Item& item, Step step) {
   SetAsideRecord record = item.record;
   record.step = step;
   if (step != Step::discarded) {  // see erase()
@@ -231,20 +231,19 @@ void SetAside::show(const Item& item) {
 
 // Uses of a copy.
 
-Outcome SetAside::recover(SetAsideRecord record, Incarnation founder, placement::Branch& branch) {
+Expected<> SetAside::recover(SetAsideRecord record, Incarnation founder, placement::Branch& branch) {
   const GroupId group = record.group;
   const Unlisted unlisted(*this, group);
   record.reason = kRecoveryReason;
-  const Outcome failure = add(std::move(record));
-  return failure ? failure : recover(group, founder, branch);
+  return add(std::move(record)).and_then([&] { return recover(group, founder, branch); });
 }
 
-Outcome SetAside::recover(GroupId group, Incarnation founder, placement::Branch& branch) {
+Expected<> SetAside::recover(GroupId group, Incarnation founder, placement::Branch& branch) {
   std::vector<Item> items = items_of(group);
   std::erase_if(items, [founder](const Item& each) {
     return each.record.last == LogId{} || !base::supersedes(founder, each.record.founder);
   });
-  if (items.empty()) return Failure{errc::invalid_argument, "this host has no usable data of " + name_of(group)};
+  if (items.empty()) return failed(errc::invalid_argument, "this host has no usable data of " + name_of(group));
   const auto rank_of = [](const Item& each) { return std::tuple(!each.record.is_forked, each.record.last); };
   Item item = *std::max_element(items.begin(), items.end(),
                                 [&](const Item& a, const Item& b) { return rank_of(a) < rank_of(b); });
@@ -252,12 +251,12 @@ Outcome SetAside::recover(GroupId group, Incarnation founder, placement::Branch&
   item.record.step = Step::recovering;
   item.record.reason = kRecoveryReason;
   show(item);
-  Outcome failure = write(item, Step::recovering);
+  Expected<> done = write(item, Step::recovering);
   const std::string source = item.record.is_replayed ? replay_folder_of(item) : folder_of(item);
-  if (!failure) failure = store_.recover(*store_.wal(source), *store_.storage(group), founder);
-  if (failure) {
+  if (done) done = store_.recover(*store_.wal(source), *store_.storage(group), founder);
+  if (!done) {
     static_cast<void>(settle(group));
-    return failure;
+    return done;
   }
   // From here on, the new history may be the only copy. A failure must not lead back to the step that undoes it.
   item.record.step = Step::recovered;
@@ -267,30 +266,30 @@ Outcome SetAside::recover(GroupId group, Incarnation founder, placement::Branch&
   return settle(std::move(item));
 }
 
-Result<std::unique_ptr<Storage>> SetAside::replay(const std::string& id, std::string& reason) {
+Expected<std::unique_ptr<Storage>> SetAside::replay(const std::string& id) {
   Item item = find(id).value();
   const std::string folder = replay_folder_of(item);
-  Outcome failure;
+  Expected<> done;
   if (!item.record.is_replayed) {
-    if (const auto error = remove_folder(store_.files(), folder)) failure = failure_of(error, folder);
+    if (const auto error = remove_folder(store_.files(), folder)) done = failure_of(error, folder);
     // It keeps the founder, so that a restore of its backup names the right parent.
     const Incarnation founder =
         item.record.founder != Incarnation{} ? item.record.founder : Incarnation{process_.draw()};
-    if (!failure) failure = store_.recover(*store_.wal(folder_of(item)), *store_.wal(folder, item.bytes), founder);
+    if (done) done = store_.recover(*store_.wal(folder_of(item)), *store_.wal(folder, item.bytes), founder);
     item.record.is_replayed = true;
     item.bytes += bytes_in(store_.files(), folder);
-    if (!failure) failure = write(item, Step::kept);
+    if (done) done = write(item, Step::kept);
   }
-  if (failure) return hand_out(failure, &reason);
+  if (!done) return std::unexpected(done.error());
   return store_.wal(folder);
 }
 
-Outcome SetAside::discard(const std::string& id) {
+Expected<> SetAside::discard(const std::string& id) {
   Item item = find(id).value();
   if (item.lost_log.empty()) {
-    Outcome failure = write(item, Step::discarded);
-    if (!failure) failure = erase(item);
-    if (failure) return failure;
+    Expected<> done = write(item, Step::discarded);
+    if (done) done = erase(item);
+    if (!done) return done;
   } else {
     std::error_code error = remove_folder(store_.files(), item.lost_log + "/snapshots");
     if (!error) error = remove_folder(store_.files(), item.lost_log);
@@ -303,7 +302,7 @@ Outcome SetAside::discard(const std::string& id) {
 }
 
 /// The step `discarded` is another name of the record, because a full volume has no room for a new one.
-Outcome SetAside::erase(const Item& item) {
+Expected<> SetAside::erase(const Item& item) {
   FileSystem& files = store_.files();
   const std::string discarded = folder_of(item) + std::string(kDiscardedSuffix);
   std::error_code error = files.create_directories(folder_);

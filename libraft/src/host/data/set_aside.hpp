@@ -51,19 +51,19 @@ class LIBRAFT_EXPORT SetAside {
         folder_(setup.folder + "/set_aside") {}
 
   /// Reads the records, and sets the outdated replicas of LogFolders::repeated() aside.
-  [[nodiscard]] Outcome open();
+  [[nodiscard]] Expected<> open();
 
   /// Sets a replica aside whose node has ended. `record` has its group, its reason, and what is known of its history.
   /// It deletes a replica without any entry. After a failure, the group is not settled.
-  [[nodiscard]] Outcome add(SetAsideRecord record);
+  [[nodiscard]] Expected<> add(SetAsideRecord record);
   /// Completes or undoes the steps that a crash or an error has interrupted.
-  [[nodiscard]] Outcome settle(GroupId group);
+  [[nodiscard]] Expected<> settle(GroupId group);
   /// Calls add(), and fills the place with a recovery from the newest copy of the parent of `founder`. `branch`
   /// receives the end of that copy.
-  [[nodiscard]] Outcome recover(SetAsideRecord record, Incarnation founder, placement::Branch& branch);
+  [[nodiscard]] Expected<> recover(SetAsideRecord record, Incarnation founder, placement::Branch& branch);
   /// Returns a storage in which this host is the only voter of a copy, so that a node can apply all of its entries.
-  [[nodiscard]] Result<std::unique_ptr<Storage>> replay(const std::string& id, std::string& reason);
-  [[nodiscard]] Outcome discard(const std::string& id);
+  [[nodiscard]] Expected<std::unique_ptr<Storage>> replay(const std::string& id);
+  [[nodiscard]] Expected<> discard(const std::string& id);
   void note_in_the_way(GroupId group);
 
   /// Ascending by group, and then by age.
@@ -83,15 +83,15 @@ class LIBRAFT_EXPORT SetAside {
   using Step = SetAsideRecord::Step;
   class Unlisted;
 
-  [[nodiscard]] Outcome read(const std::string& name);
-  [[nodiscard]] Outcome choose_among_repeated(GroupId group);
-  [[nodiscard]] Outcome add_occupant(SetAsideRecord record);
-  [[nodiscard]] Outcome recover(GroupId group, Incarnation founder, placement::Branch& branch);
-  [[nodiscard]] Outcome settle(Item item);
-  [[nodiscard]] Outcome copy(Item& item);
-  [[nodiscard]] Outcome erase(const Item& item);
+  [[nodiscard]] Expected<> read(const std::string& name);
+  [[nodiscard]] Expected<> choose_among_repeated(GroupId group);
+  [[nodiscard]] Expected<> add_occupant(SetAsideRecord record);
+  [[nodiscard]] Expected<> recover(GroupId group, Incarnation founder, placement::Branch& branch);
+  [[nodiscard]] Expected<> settle(Item item);
+  [[nodiscard]] Expected<> copy(Item& item);
+  [[nodiscard]] Expected<> erase(const Item& item);
   /// Makes the step durable, and then shows it.
-  [[nodiscard]] Outcome write(Item& item, Step step);
+  [[nodiscard]] Expected<> write(Item& item, Step step);
   void show(const Item& item);
   [[nodiscard]] std::string folder_of(const Item& item) const { return folder_ + '/' + item.id; }
   [[nodiscard]] std::string replay_folder_of(const Item& item) const { return folder_of(item) + "/replayed"; }

@@ -88,7 +88,7 @@ std::error_code Tombstones::erase(std::span<const GroupId> groups) {
   return {};
 }
 
-Outcome Tombstones::add_for(const LogFolders& logs, std::span<const GroupId> groups, Log kind) {
+Expected<> Tombstones::add_for(const LogFolders& logs, std::span<const GroupId> groups, Log kind) {
   std::vector<OfGroup> tombstones;
   for (const GroupId group : groups) {
     for (const Incarnation replica : logs.replicas_of(group)) {
@@ -106,7 +106,7 @@ Outcome Tombstones::add_for(const LogFolders& logs, std::span<const GroupId> gro
     }
   }
   const std::error_code error = add(tombstones);
-  return error ? Outcome(failure_of(error, "the host could not write to " + folder_)) : Outcome();
+  return error ? failure_of(error, "the host could not write to " + folder_) : Expected<>();
 }
 
 std::string Tombstones::path_of(GroupId group, const core::Tombstone& tombstone) const {

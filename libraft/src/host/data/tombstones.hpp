@@ -5,7 +5,7 @@
 
 #include "core/tombstone.hpp"
 #include "host/data/log_folders.hpp"
-#include "host/outcome.hpp"
+#include "host/failures.hpp"
 
 #include <libraft/export.hpp>
 #include <libraft/file_system.hpp>
@@ -37,7 +37,7 @@ class LIBRAFT_EXPORT Tombstones {
   enum class Log : std::uint8_t { plain, forked };
   /// Adds those of stored replicas. Call it before they are removed. The placement group gets none, because a host
   /// gives it up only for another history.
-  [[nodiscard]] Outcome add_for(const LogFolders& logs, std::span<const GroupId> groups, Log kind);
+  [[nodiscard]] Expected<> add_for(const LogFolders& logs, std::span<const GroupId> groups, Log kind);
 
  private:
   [[nodiscard]] std::string path_of(GroupId group, const core::Tombstone& tombstone) const;

@@ -1,6 +1,6 @@
 #include "placement/map/cluster_map.hpp"
 
-#include "base/index_bump.hpp"
+#include "placement/map/old_rules.hpp"
 #include "placement/map/room.hpp"
 
 #include <algorithm>
@@ -24,7 +24,7 @@ void add_ancestor(std::vector<Incarnation>& ancestors, Incarnation founder) {
 /// Applies the commands of one entry.
 class Change {
  public:
-  Change(ClusterMap& map, LogIndex at, std::uint32_t version) : map_(map), at_(at), version_(version) {}
+  Change(ClusterMap& map, LogIndex at, ReplayRules rules) : map_(map), at_(at), rules_(rules) {}
 
   void apply(const Command& command) {
     std::visit(*this, command);
@@ -54,7 +54,7 @@ class Change {
   void operator()(const DrainHost& command) {
     const auto is_other = [&](const auto& each) { return each.first != command.host && map_.is_active(each.first); };
     if (!map_.is_active(command.host) || std::none_of(map_.hosts.begin(), map_.hosts.end(), is_other)) return;
-    if (version_ >= kConditionsPlacementVersion && refusal_of_drain(map_, command.host)) return;
+    if (rules_.checks_room() && refusal_of_drain(map_, command.host)) return;
     map_.hosts.at(command.host).state = HostState::draining;
   }
   void operator()(const ForgetHost& command) {
@@ -131,7 +131,7 @@ class Change {
                             members.voters != group.members.voters;
     // But a map that was recovered from an older copy cannot tell that from a group which was growing back.
     const std::size_t voters = members.voters.size();
-    const bool grows_back = version_ >= kBranchesPlacementVersion && !group.is_gone() &&
+    const bool grows_back = rules_.lets_groups_grow_back() && !group.is_gone() &&
                             voters >= group.members.voters.size() && voters < group.factor;
     if (is_adopted || (is_by_hand && !grows_back)) group.factor = voters;
     map_.has_adopted = map_.has_adopted || is_adopted;
@@ -301,15 +301,14 @@ class Change {
     if (!group.ancestors.empty() && report.founder != group.founder) return false;
     if (group.state == GroupState::restoring) return members == group.members && report.commit != LogIndex{};
     if (group.state != GroupState::running) return report.commit != LogIndex{};
-    // Release 0.11.0 announces a recovery in this way, and its entries must keep their effect.
-    if (report.founder != group.founder) return base::is_bumped(report.commit) && report.commit > group.seen_at;
+    if (report.founder != group.founder) return announces_recovery(report, group);
     if (group.target) return report.revision == group.revision && members == *group.target;
     return report.commit > group.seen_at;
   }
 
   /// Two operations may have passed their checks on the same map.
   [[nodiscard]] bool has_room_for(const Demand& more) const {
-    return version_ < kConditionsPlacementVersion || !refusal_of_growth(map_, more);
+    return !rules_.checks_room() || !refusal_of_growth(map_, more);
   }
 
   /// A SetFactor may have overtaken the plan. The group then shrinks as if the two had come in order. This needs no
@@ -349,14 +348,14 @@ class Change {
 
   ClusterMap& map_;
   const LogIndex at_;
-  const std::uint32_t version_;
+  const ReplayRules rules_;
   std::optional<std::pair<GroupId, GroupEntry>> edited_;  // by the present command
 };
 
 }  // namespace
 
 void ClusterMap::apply(std::span<const Command> commands, LogIndex at, std::uint32_t version) {
-  Change change(*this, at, version);
+  Change change(*this, at, {version});
   for (const Command& command : commands) change.apply(command);
 }
 

@@ -23,12 +23,8 @@
 
 namespace libraft::placement {
 
-/// The state machine version of the placement group. Release 0.11.0 has version 0.
+/// The state machine version of the placement group, and its floor. old_rules.hpp has the versions before it.
 inline constexpr std::uint32_t kPlacementVersion = 3;
-/// From this one on, the map knows where a recovery has left its history.
-inline constexpr std::uint32_t kBranchesPlacementVersion = 2;
-/// That of release 0.12.0, from which the map knows the conditions of the hosts.
-inline constexpr std::uint32_t kConditionsPlacementVersion = 1;
 
 /// What the placement group knows about its own recoveries.
 struct Lineage {
@@ -186,19 +182,12 @@ struct ForgetGroup {
   GroupId group;
 };
 
-/// The position of an alternative is its kind in the log. Release 0.11.0 cannot read those after EndRebalance.
+/// The position of an alternative is its kind in the log.
 using Command =
     std::variant<AddHost, ReportHost, JoinHost, DrainHost, ForgetHost, WantGroup, PlaceGroup, RestoreGroup, DeleteGroup,
                  MoveGroup, ReportGroup, LeaveGroup, BeginRebalance, EndRebalance, ReplaceGroup, NoteRecovery,
                  ReportCondition, NoteHealth, SetMaintenance, ReportSize, SetFactor, DeclineGroup, HoldLog,
                  ReleaseLeavers, CancelMoves, ReportBranch, JudgeVoter, ReportLoading, ForgetGroup>;
-
-/// Returns the version that the placement group must have before it gets the command.
-[[nodiscard]] inline std::uint32_t version_for(const Command& command) {
-  if (command.index() > Command(ReportBranch{}).index()) return kPlacementVersion;
-  if (command.index() > Command(CancelMoves{}).index()) return kBranchesPlacementVersion;
-  return command.index() > Command(NoteRecovery{}).index() ? kConditionsPlacementVersion : 0;
-}
 
 /// Invariant: the id of a removed host or a deleted group stays, so that nothing else gets it. No leaver of a group is
 /// needed by it. A copy takes time for the hosts only.

@@ -1,9 +1,9 @@
 #include "placement/map/map_codec.hpp"
 
 #include "codec/fields.hpp"
+#include "placement/map/old_rules.hpp"
 
 #include <algorithm>
-#include <functional>
 #include <limits>
 #include <string>
 #include <utility>
@@ -13,15 +13,7 @@ namespace {
 
 using codec::MaybeConst;
 
-constexpr std::uint8_t kMapVersion = 1;
-/// Of a snapshot with ancestors. Others keep version 1, which release 0.11.0 reads.
-constexpr std::uint8_t kLineageVersion = 2;
-/// Of a snapshot with any effect of the commands of kConditionsPlacementVersion.
-constexpr std::uint8_t kConditionsVersion = 3;
-/// Of a snapshot with a Branch.
-constexpr std::uint8_t kBranchesVersion = 4;
-/// Of a snapshot with an effect of JudgeVoter, ReportLoading or ForgetGroup.
-constexpr std::uint8_t kVerdictsVersion = 5;
+constexpr std::uint8_t kCommandsFormat = 1;
 constexpr std::size_t kAnyCount = std::numeric_limits<std::size_t>::max();
 constexpr CodecLimits kMapLimits{.bytes_max = kAnyCount};
 
@@ -206,7 +198,7 @@ void entries(codec::Decoder& io, std::map<Id, Value>& all) {
   }
 }
 
-/// Each version adds fields to all groups. So a decoder collects them in a `groups` of its own, whose entries can
+/// Each format adds fields to all groups. So a decoder collects them in a `groups` of its own, whose entries can
 /// change.
 void first_fields(auto& io, MaybeConst<ClusterMap> auto& map, auto& groups) {
   io.varint(map.rebalance.value, map.rebalanced.value);
@@ -263,37 +255,14 @@ void verdict_fields(auto& io, MaybeConst<ClusterMap> auto& map, auto& groups) {
   range_fields(io, map.forgotten);
 }
 
-void fields_of_version(auto& io, std::uint8_t version, MaybeConst<ClusterMap> auto& map, auto& groups) {
+void fields_of_format(auto& io, MapFormat format, MaybeConst<ClusterMap> auto& map, auto& groups) {
   first_fields(io, map, groups);
-  if (version >= kLineageVersion) lineage_fields(io, map, groups);
-  if (version >= kConditionsVersion) condition_fields(io, map, groups);
-  if (version >= kBranchesVersion) {
+  if (format >= MapFormat::lineage) lineage_fields(io, map, groups);
+  if (format >= MapFormat::conditions) condition_fields(io, map, groups);
+  if (format >= MapFormat::branches) {
     for (auto& [id, group] : groups) map_fields(io, group.branch);
   }
-  if (version >= kVerdictsVersion) verdict_fields(io, map, groups);
-}
-
-/// The default of each field is zero.
-bool are_all_defaults(const std::function<void(codec::Encoder&)>& write) {
-  std::string bytes;
-  codec::Encoder io{codec::Writer(bytes)};
-  write(io);
-  return bytes.find_first_not_of('\0') == std::string::npos;
-}
-
-bool has_lineage(const ClusterMap& map) {
-  const auto has_ancestors = [](const auto& each) { return !each.second.ancestors.empty(); };
-  return map.lineage != Lineage{} || std::any_of(map.groups.begin(), map.groups.end(), has_ancestors);
-}
-
-/// Returns the oldest version that has room for the map.
-std::uint8_t version_of(const ClusterMap& map) {
-  const auto has_branch = [](const auto& each) { return each.second.branch != Branch{}; };
-  if (!are_all_defaults([&map](codec::Encoder& io) { verdict_fields(io, map, map.groups); })) return kVerdictsVersion;
-  if (std::any_of(map.groups.begin(), map.groups.end(), has_branch)) return kBranchesVersion;
-  if (!are_all_defaults([&map](codec::Encoder& io) { condition_fields(io, map, map.groups); }))
-    return kConditionsVersion;
-  return has_lineage(map) ? kLineageVersion : kMapVersion;
+  if (format >= MapFormat::verdicts) verdict_fields(io, map, groups);
 }
 
 }  // namespace
@@ -301,7 +270,7 @@ std::uint8_t version_of(const ClusterMap& map) {
 Bytes encode_commands(std::span<const Command> commands) {
   std::string bytes;
   codec::Encoder io{codec::Writer(bytes)};
-  io.out.byte(kMapVersion);
+  io.out.byte(kCommandsFormat);
   for (const Command& command : io.count(commands, kAnyCount, 1)) {
     io.out.byte(static_cast<std::uint8_t>(command.index()));
     std::visit([&io](const auto& alternative) { map_fields(io, alternative); }, command);
@@ -312,7 +281,7 @@ Bytes encode_commands(std::span<const Command> commands) {
 Result<std::vector<Command>> decode_commands(const Bytes& bytes) {
   codec::Reader in(bytes, kMapLimits, nullptr);
   codec::Decoder io{in};
-  if (in.byte("the version") != kMapVersion) return errc::unsupported_version;
+  if (in.byte("the version") != kCommandsFormat) return errc::unsupported_version;
   std::vector<Command> commands;
   for (Command& command : io.count(commands, kAnyCount, 1)) read_command(io, in.byte("the kind"), command);
   in.finish();
@@ -321,22 +290,21 @@ Result<std::vector<Command>> decode_commands(const Bytes& bytes) {
 }
 
 Bytes encode_map(const ClusterMap& map) {
-  const std::uint8_t version = version_of(map);
   std::string bytes;
   codec::Encoder io{codec::Writer(bytes)};
-  io.out.byte(version);
-  fields_of_version(io, version, map, map.groups);
+  io.out.byte(std::to_underlying(MapFormat::verdicts));
+  fields_of_format(io, MapFormat::verdicts, map, map.groups);
   return Bytes(std::move(bytes));
 }
 
 Result<ClusterMap> decode_map(const Bytes& bytes) {
   codec::Reader in(bytes, kMapLimits, nullptr);
   codec::Decoder io{in};
-  const std::uint8_t version = in.byte("the version");
-  if (version < kMapVersion || version > kVerdictsVersion) return errc::unsupported_version;
+  const MapFormat format{in.byte("the version")};
+  if (format < MapFormat::first || format > MapFormat::verdicts) return errc::unsupported_version;
   ClusterMap map;
   std::map<GroupId, GroupEntry> groups;
-  fields_of_version(io, version, map, groups);
+  fields_of_format(io, format, map, groups);
   in.finish();
   if (in.failed()) return in.error();
   for (auto& [id, group] : groups) map.groups.put(id, std::move(group));

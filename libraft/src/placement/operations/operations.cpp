@@ -62,7 +62,7 @@ class Advance {
         return refuse("group {} exists with {}. To change that number, use `set_replicas` or `raftctl set-replicas`",
                       id.value, base::counted(group->factor, "replica"));
       }
-      // Before kConditionsPlacementVersion, a removal and this operation may have passed their checks at the same time.
+      // Old entries may have recorded both a removal and this group; see ReplayRules::checks_room().
       if (group != nullptr && group->state == State::wanted && group->factor > active_)
         return check_room(1, group->factor);
       if (group == nullptr || group->state != State::running) waiting.push_back(id);
@@ -339,8 +339,7 @@ class Advance {
   }
   /// That host may have groups that the map lacks.
   [[nodiscard]] Progress for_silent() const {
-    return {fmt::format("waiting for host {}, which is down, has an older release, or is of another cluster",
-                        silent_.value)};
+    return {fmt::format("waiting for host {}, which is down, too old, or of another cluster", silent_.value)};
   }
 
   /// The map takes the groups one by one, so the first one must fit too.
@@ -434,15 +433,9 @@ class Advance {
 
 }  // namespace
 
-Progress advance(Operation& operation, const ClusterMap& map, const std::set<NodeId>& unreachable,
-                 std::uint32_t version) {
+Progress advance(Operation& operation, const ClusterMap& map, const std::set<NodeId>& unreachable) {
   if (map.hosts.empty()) return {"bootstrapping the placement group"};
-  Progress progress = std::visit(Advance(map, unreachable), operation);
-  const std::vector<Command>& commands = progress.commands;
-  const auto needs_upgrade = [version](const Command& command) { return version_for(command) > version; };
-  if (progress.failure || std::none_of(commands.begin(), commands.end(), needs_upgrade)) return progress;
-  return {"waiting until all hosts answer, with release 0.12.0 or later and without `hold_versions`" +
-          Obstacles(map, unreachable).of_hosts()};
+  return std::visit(Advance(map, unreachable), operation);
 }
 
 }  // namespace libraft::placement

@@ -47,7 +47,7 @@ struct Resize {
   std::vector<GroupId> groups;
   std::size_t replicas = 0;
   bool has_begun = false;
-  bool has_asked = false;  ///< each call asks once, because the map of an older host may lack `is_shrinking`
+  bool has_asked = false;  ///< each call asks once, because an old snapshot on another host may lack `is_shrinking`
 };
 struct Cancel {
   std::optional<LogIndex> after = {};  ///< ClusterMap::cancelled at the beginning
@@ -81,9 +81,8 @@ struct Progress {
 };
 
 /// `map` has all commands that were committed when the operation began. This host has no connection to the
-/// `unreachable` ones. `version` is that of the placement group.
+/// `unreachable` ones.
 [[nodiscard]] LIBRAFT_EXPORT Progress advance(Operation& operation, const ClusterMap& map,
-                                              const std::set<NodeId>& unreachable = {},
-                                              std::uint32_t version = kPlacementVersion);
+                                              const std::set<NodeId>& unreachable = {});
 
 }  // namespace libraft::placement

@@ -1,4 +1,5 @@
-// Nodes and hosts of different releases of a service, with real threads, files and sockets.
+// The versions at which the groups of hosts begin, also among different releases of a service. With real threads, files
+// and sockets.
 #include <libraft/group_host.hpp>
 #include <libraft/start_node.hpp>
 
@@ -6,6 +7,9 @@
 #include "support/host_cluster.hpp"
 #include "support/version_recorder.hpp"
 
+#include <asio/use_future.hpp>
+
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstddef>
@@ -14,6 +18,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace libraft::test::hosts {
 namespace {
@@ -47,7 +52,97 @@ struct MixedReleases : HostCluster {
   }
 };
 
+struct FoundingHosts : HostCluster {
+  void start_with(std::size_t id, void (*change)(NodeOptions&)) {
+    HostSetup setup = setup_of(id);
+    setup.adjust = [adjust = setup.adjust, change](NodeOptions& options) {
+      adjust(options);
+      change(options);
+    };
+    start(std::move(setup));
+  }
+  static void hold(NodeOptions& options) { options.hold_versions = true; }
+
+  /// Uses the placement, and waits until each host that runs has learned that all of them have joined.
+  void join() {
+    REQUIRE_FALSE(running[1]->placement().create_groups({{100}}));
+    const auto count = std::ranges::count_if(running, [](const auto& host) { return host != nullptr; });
+    for (const auto& host : running) {
+      if (!host) continue;
+      REQUIRE(comes_true([&] {
+        return std::ranges::count(host->placement().status().hosts, true, &PlacedHost::has_joined) == count;
+      }));
+    }
+  }
+  /// Returns the versions with which a group takes its first command on the first host.
+  [[nodiscard]] Versions first_versions_of(GroupId group) const {
+    REQUIRE(routed_count(*running[1], group.value) == "1");
+    REQUIRE(count_up(*running[1], group.value) == "2");
+    return running[1]->group(group)->status().versions;
+  }
+};
+
 }  // namespace
+
+TEST_CASE_METHOD(FoundingHosts, "a new group begins at the version of the placement while one of its hosts is down") {
+  for (const std::size_t id : {1u, 2u, 3u})
+    start_with(id, [](NodeOptions& options) { options.state_machine_version = 4; });
+  join();
+  running[3].reset();
+  SECTION("a placed one") {
+    REQUIRE_FALSE(running[1]->placement().create_groups({{1}}));
+  }
+  SECTION("one that is created by hand") {
+    create_on_all({{1}});
+  }
+  // Nothing tells which state machine the third host has for this group.
+  CHECK(first_versions_of({1}) == Versions{kNewestClusterVersion, 0});
+}
+
+TEST_CASE_METHOD(FoundingHosts, "a new group begins at the floor while a host that holds the versions is down") {
+  start_all();
+  create_on_all({{2}});
+  running[3].reset();
+  start_with(3, hold);
+  join();
+  running[3].reset();
+  REQUIRE_FALSE(running[1]->placement().create_groups({{1}}));
+  CHECK(first_versions_of({1}).cluster == kOldestClusterVersion);
+}
+
+TEST_CASE_METHOD(FoundingHosts, "a hold binds a new group also if the hosts have started without groups") {
+  for (const std::size_t id : {1u, 2u, 3u}) start_with(id, hold);
+  join();
+  REQUIRE_FALSE(running[1]->placement().create_groups({{1}}));
+  CHECK(first_versions_of({1}).cluster == kOldestClusterVersion);
+}
+
+TEST_CASE_METHOD(FoundingHosts, "the version of the placement proves nothing about a host that has yet to join") {
+  const std::vector<Peer> all = peers;
+  peers.pop_back();
+  for (const std::size_t id : {1u, 2u}) {
+    HostSetup setup = setup_of(id);
+    setup.adjust = [adjust = setup.adjust, all](NodeOptions& options) {
+      adjust(options);
+      options.bootstrap->voters = all;
+    };
+    start(std::move(setup));
+  }
+  join();
+  const auto added = running[1]->placement().async_add_host(all.back(), {}, asio::use_future);
+  for (const std::size_t id : {1u, 2u})
+    REQUIRE(comes_true([&] { return running.at(id)->placement().status().hosts.size() == 3; }));
+  create_on_all({{1}});
+  CHECK(first_versions_of({1}).cluster == kOldestClusterVersion);
+}
+
+TEST_CASE_METHOD(FoundingHosts, "a placement that is founded while a host is down has all its functions") {
+  for (const std::size_t id : {1u, 2u}) start(setup_of(id));
+  const PlacementOptions options{.timeout = std::chrono::seconds(60)};
+  REQUIRE_FALSE(running[1]->placement().create_groups({{1}}, options));
+  CHECK(first_versions_of({1}).cluster == kOldestClusterVersion);
+  CHECK_FALSE(running[1]->placement().begin_maintenance({2}, options));
+}
 
 TEST_CASE_METHOD(MixedReleases, "groups that are created during an upgrade serve, and their replicas agree") {
   const bool holds = GENERATE(false, true);
