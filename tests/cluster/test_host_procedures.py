@@ -70,14 +70,15 @@ def check_cluster(hosts):
     assert [values(host) for host in hosts] == [["before", "before"]] * len(hosts)
 
 
-@follows("Add a host", "Remove a host", "Maintenance", "Upgrade or restart", "Replace a disk", "Change an address")
+@follows("Add a host", "Decommission a host", "Maintenance", "Upgrade or restart", "Replace a disk",
+         "Change an address")
 def upkeep(shell, run):
     first, second, third = hosts = start_cluster(shell)
     fourth = start_new(shell, 4)
     run("Add a host")
     check_cluster([*hosts, fourth])
 
-    run("Remove a host")
+    run("Decommission a host")
     fourth.process.wait_printed("You may delete its folder")
     assert fourth.process.stop() == 0
     check_cluster(hosts)
@@ -150,21 +151,21 @@ def backups(shell, run):
     check_cluster(hosts)
 
 
-@follows("Recover from a lost majority")
+@follows("Disaster recovery from a lost majority")
 def lost_majority(shell, run):
     first, *lost = start_cluster(shell)
     for host in lost:
         host.process.crash()
-    plan = run("Recover from a lost majority")
+    plan = run("Disaster recovery from a lost majority")
     assert "taken for lost: 2, 3" in plan and "Host 1 is the survivor of groups 45-50." in plan
-    run("Recover from a lost majority")
+    run("Disaster recovery from a lost majority")
     assert values(first) == ["before", "before"]
     new = [start_new(shell, number) for number in (4, 5)]
-    run("Recover from a lost majority")
+    run("Disaster recovery from a lost majority")
     check_cluster([first, *new])
 
 
-@follows("Meet a stranger", "Save or discard replicas that are set aside")
+@follows("Resolve a cluster id collision", "Save or discard quarantined replicas")
 def stranger(shell, run):
     trial = start_cluster(shell, "trial")
     trial[2].process.crash()
@@ -178,14 +179,14 @@ def stranger(shell, run):
     wait_until(lambda: all(host.page("/raft/groups").get("stranger") for host in (first, third)),
                "the alert of both sides would fire", interval_s=0.1)
 
-    assert "raftctl give-way" in run("Meet a stranger", status=1)
-    run("Meet a stranger")
+    assert "raftctl give-way" in run("Resolve a cluster id collision", status=1)
+    run("Resolve a cluster id collision")
     check_cluster(hosts)
 
-    run("Save or discard replicas that are set aside")
+    run("Save or discard quarantined replicas")
     saved = [values_in(file.read_bytes()) for file in (shell.cwd / "saved").iterdir()]
     assert {"color": "trial"} in saved and {"shape": "trial"} in saved
-    run("Save or discard replicas that are set aside")
+    run("Save or discard quarantined replicas")
     assert third.page("/raft/set-aside")["replicas"] == []
 
 

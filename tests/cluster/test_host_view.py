@@ -105,17 +105,6 @@ def test_the_page_of_a_host_shows_10000_groups_with_their_moves_and_keeps_text_a
     assert page.all("canvas", "clientHeight")[0] < 600
 
 
-def test_the_page_of_a_host_reports_no_outage_for_the_groups_that_an_older_release_leads(html, page):
-    summary = {"nodeId": "2", "groups": 2, "roles": {"leader": 1}, "members": []}
-    with pretended_host({"/raft/groups?limit=0": json.dumps(summary)}) as old:
-        overview = {"nodeId": "1", "members": [{"id": "1"}, {"id": "2", "raftUrl": old}], "leads": ["1"],
-                    "follows": ["2"], "changing": [], "changes": [], "problems": []}
-        with pretended_host({"/ui": html, "/raft/overview": json.dumps(overview)}) as url:
-            page.driver.get(url + "/ui")
-            page.wait_text("#hosts tbody tr", "^221unknownolder release")
-            page.wait_text("#state h1", "^2 groups on 2 hosts, all with a leader$")
-
-
 def test_the_page_of_a_host_blames_a_host_that_answers_it_but_not_its_leaders(html, page):
     empty = {"members": [], "leads": [], "follows": ["1"], "changing": [], "changes": [], "problems": []}
     with pretended_host({"/raft/overview": json.dumps({**empty, "nodeId": "2"})}) as other:

@@ -99,17 +99,3 @@ def test_a_url_that_leads_to_another_node_is_refused_and_can_be_repaired(cluster
     assert f"leads to {stranger.name} of the cluster" in raftctl(
         [leader], "add", stranger.name, stranger.raft_url, status=1)
     raftctl([leader], "status")
-
-
-@pytest.mark.parametrize("release", ["0.1.0", "0.10.0"])
-def test_a_replacement_is_cancelled_on_nodes_of_an_old_release(cluster, raftctl, old_release):
-    nodes = cluster.start(3, binary=old_release.kvserver)
-    cluster.wait_converged()
-    old, nowhere = cluster.followers()[0], cluster.add().raft_url
-    for command in ("status", "members", "explain"):
-        raftctl(nodes, command)
-    raftctl(nodes, "replace", old.name, "n4", nowhere, "--no-wait")
-    assert "stop it with 'raftctl cancel'" in raftctl(nodes, "remove", "n4", status=1)
-    assert "n4 stays a learner." in raftctl(nodes, "cancel")
-    raftctl(nodes, "remove", "n4")
-    assert roles_at(cluster.leader()) == {node.name: "voter" for node in nodes}

@@ -3,8 +3,6 @@
 #include "hosts.hpp"
 #include "survey.hpp"
 
-#include <libraft/versions.hpp>
-
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -61,10 +59,6 @@ Report update_on_hosts(const Cluster& cluster, const std::vector<HostView>& host
       if (!host.answers()) continue;
       const Answer answer = cluster.send(host.url, "POST", kAttributesPath, body);
       const json::Value counts = is_worth_repeating(answer) ? json::Value() : content_of(answer, host.url);
-      if (is_set_in(counts, "clusterTooOld")) {
-        throw Failure(kUnknown, fmt::format("Some groups lack cluster version {}, so they are unchanged.",
-                                            libraft::kAttributesClusterVersion));
-      }
       concerns_maintenance = concerns_maintenance || is_set_in(counts, "raisedFromZero");
       replicas += number_in(counts, "groups");
       is_complete = is_complete && !counts.is_null() && number_in(counts, "remaining") == 0;

@@ -52,9 +52,9 @@ ClusterIdentity origin_of(const BackupInfo& info) {
 
 /// Behind a load balancer, another node can have made the backup than the one that was checked.
 BackupContents verified(libraft::File& file, const BackupSource& source) {
-  std::string reason;
-  auto contents = libraft::hosting::verify_backups(file, reason);
-  if (!contents) throw Failure(kNotDone, fmt::format("The backup of {} is not usable: {}.", source.name(), reason));
+  auto contents = libraft::hosting::verify_backups(file);
+  if (!contents)
+    throw Failure(kNotDone, fmt::format("The backup of {} is not usable: {}.", source.name(), contents.error().reason));
   for (std::size_t i = 0; i < contents->parts.size(); ++i) {
     const ClusterIdentity origin = origin_of(contents->parts[i].info);
     const Node& node = source.makers().at(i);
@@ -345,8 +345,7 @@ Report back_up(const Cluster& cluster, const Arguments& given) {
 Report save_set_aside(const Cluster& cluster, const Arguments& given) {
   if (means_all(given.node) || means_all(given.set_aside)) return save_all_set_aside(cluster, given);
   const Destination destination(given);
-  const SetAside found =
-      find_set_aside(cluster, given.node, {std::string(libraft::readable::unwrapped(given.set_aside))});
+  const SetAside found = find_set_aside(cluster, given.node, {std::string(libraft::http::unwrapped(given.set_aside))});
   return report_of_single(
       given.file, destination.save({cluster, found.host, text_in(found.replicas.front(), "id")}).parts.front().info);
 }
@@ -356,9 +355,8 @@ Report check_backup(const Cluster&, const Arguments& given) {
     throw Failure(kUsage, "A backup is binary. Use a file or a pipe.");
   const auto file = libraft::open_backup(given.file);
   check(file.error(), given.file);
-  std::string reason;
-  const auto contents = libraft::hosting::verify_backups(**file, reason);
-  if (!contents) throw Failure(kNotDone, fmt::format("{}: {}.", shown_path(given.file), reason));
+  const auto contents = libraft::hosting::verify_backups(**file);
+  if (!contents) throw Failure(kNotDone, fmt::format("{}: {}.", shown_path(given.file), contents.error().reason));
   if (contents->is_set) return report_of_set(given.file, *contents, false);
   return report_of_single(given.file, contents->parts.front().info);
 }

@@ -47,9 +47,7 @@ void BackupSource::find_groups(const std::vector<HostView>& endpoints) {
       most = std::max(most, applied);
       urls.insert(is_best ? urls.begin() : urls.end(), host.url);
     };
-    if (!list_replicas(cluster_, host, take)) {
-      throw Failure(kNotDone, fmt::format("Host {} is too old to list its groups. Name one with --group.", host.id));
-    }
+    list_replicas(cluster_, host, take);
     const json::Value placement = placement_of(cluster_, host.url);
     is_placed = is_placed || !list_in(placement, "hosts").empty();
     for (const libraft::GroupId group : groups_in(placement, "running")) left_.try_emplace(group.value);

@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <cctype>
-#include <cstdio>
 #include <string>
 #include <utility>
 #include <vector>
@@ -28,19 +27,6 @@ bool has_role(const Members& members, const std::string& id, const std::string& 
   return member != nullptr && member->role == role;
 }
 
-/// Before release 0.11.0, a leader merges each request into the change in progress, and does not show that change.
-bool merges_blindly(const Node& node) {
-  return node.members.is_changing && node.members.node.empty();
-}
-
-void require_visible_change(const Node& contact) {
-  if (!merges_blindly(contact)) return;
-  throw Failure(kNotDone,
-                fmt::format("Another change is in progress, and the release of {} does not tell whether it removes a "
-                            "voter. Wait until it is complete, or stop it with 'raftctl cancel'.",
-                            contact.name()));
-}
-
 /// Ends the program if another change has replaced this one.
 void require(bool is_done, const Answer& answer) {
   if (is_done || answer.status != 200) return;
@@ -48,7 +34,7 @@ void require(bool is_done, const Answer& answer) {
                 "The cluster has not made this change, because another one came first. See 'raftctl members'.");
 }
 
-Change request_for(const Member& member, const std::string& replaced = {}) {
+Change request_for(const Member& member, const std::string& replaced) {
   json::Writer body;
   body.begin_object().member("id", member.id).member("raftUrl", member.raft_url);
   if (!member.role.empty()) body.member("role", member.role);
@@ -62,7 +48,6 @@ Change request_for(const Member& member, const std::string& replaced = {}) {
 Answer send_member(const Cluster& cluster, const Node& contact, const Arguments& given, const std::string& replaced) {
   const std::string url = given.url.find("://") == std::string::npos ? "http://" + given.url : given.url;
   const Member* const listed = find(contact.members, given.new_node);
-  if (listed == nullptr || given.role == "learner") require_visible_change(contact);
   const Member wanted{given.new_node, given.role, url, {}, listed != nullptr ? listed->name : std::string()};
   std::string ignored;  // the node may start later
   if (const auto node = cluster.with_half_the_time().look_at(url, ignored)) {
@@ -114,24 +99,6 @@ std::string percent_encoded(const std::string& text) {
   return encoded;
 }
 
-/// A leader before release 0.11.0 cannot cancel a change. So this asks it to keep each member in its present role: the
-/// voters first, so that none leaves when the change no longer waits for a learner.
-Answer keep_all_members(const Cluster& cluster, Node contact) {
-  fmt::print(stderr, "The leader has an old release, so this takes some seconds for each member.\n");
-  const Members before = contact.members;
-  Answer answer{202, {}};
-  for (const std::string role : {"voter", "learner"}) {
-    for (const std::string& id : names_with_role(before, role)) {
-      contact = cluster.renewed().leader(contact).value_or(contact);
-      if (!contact.members.is_changing || !has_role(contact.members, id, role)) continue;
-      Change change = request_for(*find(contact.members, id));
-      change.waits = false;
-      answer = cluster.renewed().change(change, contact);
-    }
-  }
-  return answer.status == 200 ? answer : cluster.renewed().wait_for_members(contact);
-}
-
 }  // namespace
 
 Report add(const Cluster& cluster, const Arguments& given) {
@@ -149,7 +116,6 @@ Report replace(const Cluster& cluster, const Arguments& given) {
   if (given.node == given.new_node) throw Failure(kUsage, "The new node needs another name than the old one.");
   const Node contact = checked_survey(cluster, {given.node, given.new_node}).contact;
   require_member(contact.members, given.node);
-  if (has_role(contact.members, given.node, "learner")) require_visible_change(contact);
   const Answer answer = send_member(cluster, contact, given, given.node);
   if (answer.status == 202) return {later(given.new_node), answer.body};
   const Members members = members_in(answer);
@@ -162,7 +128,6 @@ Report replace(const Cluster& cluster, const Arguments& given) {
 Report remove(const Cluster& cluster, const Arguments& given) {
   const Node contact = checked_survey(cluster, {given.node}).contact;
   require_member(contact.members, given.node);
-  require_visible_change(contact);
   Change change;
   change.method = "DELETE";
   change.path = "/raft/members?id=" + percent_encoded(given.node);
@@ -186,8 +151,7 @@ Report cancel(const Cluster& cluster, const Arguments&) {
   change.path = "/raft/cancel";
   change.notice = "Waiting until the cluster has agreed.";
   change.is_repeatable = false;  // a second attempt could cancel the next change
-  const Answer answer =
-      merges_blindly(found.contact) ? keep_all_members(cluster, found.contact) : cluster.change(change, found.contact);
+  const Answer answer = cluster.change(change, found.contact);
   const Members after = members_in(answer);
   const std::vector<std::string> voters = names_with_role(after, "voter");
   const std::string listed = fmt::format("The voters are {}.", fmt::join(voters, ", "));

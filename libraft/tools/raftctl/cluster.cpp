@@ -90,7 +90,7 @@ void check_files(const libraft::TlsFiles& tls) {
   for (const std::string& sentence : warnings) write_text(stderr, fmt::format("Warning: {}.\n", sentence));
 }
 
-std::unique_ptr<httplib::ClientImpl> client_of(const libraft::readable::NodeUrl& place,
+std::unique_ptr<httplib::ClientImpl> client_of(const libraft::http::NodeUrl& place,
                                                [[maybe_unused]] const libraft::TlsFiles& tls) {
   if (place.scheme == "http") return std::make_unique<httplib::ClientImpl>(place.host, place.port);
 #ifdef CPPHTTPLIB_OPENSSL_SUPPORT
@@ -125,7 +125,7 @@ Failure unconfirmed() {
 
 bool Member::is_named(const std::string& text) const {
   // The pages show the hash of a name that they do not know.
-  return id == text || id == fmt::format("{:016x}", libraft::readable::node_id_of(text).value);
+  return id == text || id == fmt::format("{:016x}", libraft::http::node_id_of(text).value);
 }
 
 bool ClusterIdentity::differs_from(const ClusterIdentity& other) const {
@@ -171,7 +171,7 @@ std::string text_in(const json::Value& object, std::string_view name) {
     return one.name == name && next.name == "encoding";
   };
   const bool is_encoded = std::adjacent_find(members.begin(), members.end(), is_marked) != members.end();
-  return libraft::base::printable(is_encoded ? libraft::readable::base64_decode(*text).value_or(*text) : *text);
+  return libraft::base::printable(is_encoded ? libraft::http::base64_decode(*text).value_or(*text) : *text);
 }
 
 std::uint64_t number_in(const json::Value& object, std::string_view name) {
@@ -270,9 +270,9 @@ Cluster::Cluster(const std::string& endpoints, std::chrono::duration<double> tim
       deadline_(std::chrono::steady_clock::now() + timeout_) {
   check_files(tls_);
   const std::string scheme = needs_tls() ? "https://" : "http://";
-  for (const std::string& text : libraft::readable::split_list(endpoints)) {
+  for (const std::string& text : libraft::http::split_list(endpoints)) {
     std::string why;
-    auto url = libraft::readable::parse_node_url(text.find("://") == std::string::npos ? scheme + text : text, why);
+    auto url = libraft::http::parse_node_url(text.find("://") == std::string::npos ? scheme + text : text, why);
     if (!url)
       throw Failure(kUsage,
                     fmt::format("--endpoints: '{}' {}. Use http://host:port.", libraft::base::printable(text), why));
@@ -340,7 +340,7 @@ std::optional<Node> Cluster::look_at(const std::string& url, std::string& proble
 Answer Cluster::send(const std::string& url, const std::string& method, const std::string& path,
                      const std::string& body) const {
   std::string why;
-  auto place = libraft::readable::parse_node_url(url, why);
+  auto place = libraft::http::parse_node_url(url, why);
   if (!place) return {0, why, false};
   if (needs_tls()) place->scheme = "https";  // also where a node names another one with http
   const auto begun_at = std::chrono::steady_clock::now();

@@ -15,7 +15,7 @@
 
 namespace raftctl {
 
-namespace json = libraft::readable::json;
+namespace json = libraft::http::json;
 
 enum ExitCode {
   kDone = 0,
@@ -70,7 +70,7 @@ struct Members {
   std::vector<std::string> new_voters;      ///< of the change in progress
   std::vector<std::string> leaving_voters;  ///< likewise
   ClusterIdentity cluster;
-  std::string node;  ///< the id of the node that answered, in hexadecimal; empty before release 0.11.0
+  std::string node;  ///< the id of the node that answered, in hexadecimal
   std::string json;
 };
 
@@ -149,8 +149,6 @@ class Cluster {
   /// a leader if necessary. Returns the members. Another change can have replaced this one, so look at them. Throws
   /// Failure if the cluster refuses the change, or if the time is up.
   [[nodiscard]] Answer change(const Change& change, const Node& contact) const;
-  /// Returns the members when they no longer change. Throws Failure if the time is up.
-  [[nodiscard]] Answer wait_for_members(const Node& contact) const;
   /// Waits a moment before the next attempt. Returns false if the time is up.
   [[nodiscard]] bool pause() const;
   /// Returns the same cluster with the whole timeout left.
@@ -172,6 +170,8 @@ class Cluster {
 
   [[nodiscard]] bool needs_tls() const { return !tls_.ca.empty() || !tls_.certificate.empty(); }
   [[nodiscard]] std::optional<Node> find_leader(const Node& contact) const;
+  /// Returns the members when they no longer change. Throws Failure if the time is up.
+  [[nodiscard]] Answer wait_for_members(const Node& contact) const;
 
   libraft::TlsFiles tls_;
   std::optional<std::uint64_t> group_;

@@ -59,21 +59,28 @@ const json::Value* versions_of(const std::optional<Node>& node, const Node& cont
   return nullptr;
 }
 
-/// The status of a node of release 0.1.0 has no versions.
-std::uint64_t cluster_version_in(const json::Value& object, std::string_view name) {
-  return std::max<std::uint64_t>(number_in(object, name), libraft::kBaseClusterVersion);
-}
-
-/// Returns "3", or "3/1" if there is a state machine version.
+/// Returns "10", or "10/1" if there is a state machine version.
 std::string version_text(std::uint64_t cluster, std::uint64_t state_machine) {
   return state_machine == 0 ? std::to_string(cluster) : fmt::format("{}/{}", cluster, state_machine);
 }
 
 std::string member_version_text(const json::Value* versions) {
   if (versions == nullptr) return {};
-  return version_text(cluster_version_in(*versions, "newestClusterVersion"),
-                      number_in(*versions, "newestStateMachineVersion")) +
+  return version_text(number_in(*versions, "newestClusterVersion"), number_in(*versions, "newestStateMachineVersion")) +
          (is_set_in(*versions, "holdsVersions") ? " (holds)" : "");
+}
+
+/// Names the step for each member that is older than the floor. An old contact does not know that step.
+std::string remarks_on_old_members(const Survey& found, const std::string& explanation) {
+  std::string text;
+  for (const Sighting& seen : found.members) {
+    const json::Value* const versions = versions_of(seen.node, found.contact, seen.member.id);
+    const std::uint64_t newest = versions == nullptr ? 0 : number_in(*versions, "newestClusterVersion");
+    if (newest == 0 || newest >= libraft::kOldestClusterVersion) continue;
+    const std::string reason = libraft::why_too_old({.newest = {.cluster = static_cast<std::uint32_t>(newest)}}, {});
+    if (!explanation.contains(reason)) text += fmt::format("{} {}.\n", seen.member.id, reason);
+  }
+  return text;
 }
 
 std::string status_json(const Survey& found) {
@@ -82,7 +89,7 @@ std::string status_json(const Survey& found) {
   out.begin_object()
       .member("leaderId", contact.leads() ? contact.name() : "")
       .member("mayFail", number_in(contact.status, "mayFail"))
-      .member("clusterVersion", cluster_version_in(contact.status, "clusterVersion"))
+      .member("clusterVersion", number_in(contact.status, "clusterVersion"))
       .member("stateMachineVersion", number_in(contact.status, "stateMachineVersion"))
       .key("nodes")
       .begin_array();
@@ -101,7 +108,7 @@ std::string status_json(const Survey& found) {
       }
     }
     if (const json::Value* versions = versions_of(seen.node, contact, member.id)) {
-      out.member("newestClusterVersion", cluster_version_in(*versions, "newestClusterVersion"))
+      out.member("newestClusterVersion", number_in(*versions, "newestClusterVersion"))
           .member("newestStateMachineVersion", number_in(*versions, "newestStateMachineVersion"))
           .member("holdsVersions", is_set_in(*versions, "holdsVersions"));
     }
@@ -160,9 +167,9 @@ Report show_status(const Cluster& cluster, const Arguments& given) try {
   const Survey found = survey(cluster);
   const Node& contact = found.contact;
   std::vector<std::array<std::string, 7>> rows{{"NODE", "STATE", "TERM", "COMMITTED", "APPLIED", "URL", "VERSION"}};
-  std::string notes =
-      fmt::format("The cluster has version {}.\n", version_text(cluster_version_in(contact.status, "clusterVersion"),
-                                                                number_in(contact.status, "stateMachineVersion")));
+  std::string notes = fmt::format(
+      "The cluster has version {}.\n",
+      version_text(number_in(contact.status, "clusterVersion"), number_in(contact.status, "stateMachineVersion")));
   for (const Sighting& seen : found.members) {
     const Member& member = seen.member;
     const std::string state = state_of(seen);
@@ -180,6 +187,7 @@ Report show_status(const Cluster& cluster, const Arguments& given) try {
   }
   const std::string mismatches = mismatches_in(found);
   notes += mismatches.empty() ? explanation_of(cluster, contact) : mismatches + "\n";
+  notes += remarks_on_old_members(found, notes);
   return {table(rows) + "\n" + notes, status_json(found), contact.leads() && mismatches.empty() ? kDone : kNotDone};
 } catch (const NeedsGroup&) {
   return describe_hosts(cluster, given);

@@ -37,7 +37,7 @@ std::string other_placement(const std::vector<HostView>& side, const Arguments& 
   for (const HostView& host : side) met.insert(text_in(host.summary, "strangerPlacement"));
   met.erase("");
   if (given.placement) {
-    std::string named = libraft::readable::in_lower_case(libraft::readable::unwrapped(*given.placement));
+    std::string named = libraft::http::in_lower_case(libraft::http::unwrapped(*given.placement));
     if (named.size() != 16 || named.find_first_not_of("0123456789abcdef") != std::string::npos)
       throw Failure(kUsage, "--to takes the 16 hex digits of a placement, as 'raftctl add-host' prints them.");
     // One wrong digit would take a sound cluster down.
@@ -56,12 +56,12 @@ std::string other_placement(const std::vector<HostView>& side, const Arguments& 
 std::vector<HostView> named_hosts(std::vector<HostView> side, const std::string& typed) {
   if (means_all(typed)) return side;
   std::vector<HostView> named;
-  for (const std::string& id : libraft::readable::split_list(typed, ", \t\r\n")) {
+  for (const std::string& id : libraft::http::split_list(typed, ", \t\r\n")) {
     const auto found =
         std::find_if(side.begin(), side.end(), [&id](const HostView& host) { return host.is_named(id); });
     if (found == side.end())
       throw Failure(kNotDone,
-                    fmt::format("The cluster of the endpoints has no host {}.", libraft::readable::in_quotes(id)));
+                    fmt::format("The cluster of the endpoints has no host {}.", libraft::http::in_quotes(id)));
     named.push_back(*found);
   }
   if (named.empty()) throw Failure(kUsage, "Name the hosts, or write 'all'.");
@@ -72,7 +72,6 @@ std::vector<HostView> named_hosts(std::vector<HostView> side, const std::string&
 std::string ask_to_give_way(const Cluster& cluster, const HostView& host, const std::string& body) try {
   if (!host.answers()) return "It does not answer.";
   const Answer answer = cluster.renewed().send(host.url, "POST", "/raft/placement/give-way", body);
-  if (answer.status == 404) return "It is too old. Stop it, move its folder aside, and start it with `cluster_exists`.";
   return text_in(content_of(answer, host.url), "waiting");
 } catch (const Failure& failure) {
   return failure.what();
@@ -94,7 +93,7 @@ Report give_way(const Cluster& cluster, const Arguments& given) {
   }
   confirm(given, fmt::format("{}These hosts leave their cluster for the one with the placement {}. They set aside each "
                              "replica that it does not know, and delete none.",
-                             facts, libraft::readable::in_quotes(other)));
+                             facts, libraft::http::in_quotes(other)));
   std::string text;
   bool is_done = true;
   for (const HostView& host : hosts) {

@@ -63,7 +63,7 @@ class Problems {
     std::map<std::string, std::set<std::uint64_t>> memberships;             ///< the groups that list each host
   };
 
-  /// Leaves out the hosts that cannot list their replicas.
+  /// Leaves out the hosts that do not answer.
   [[nodiscard]] Replicas look_at_replicas() const {
     Replicas found;
     for (const HostView& host : hosts_) {

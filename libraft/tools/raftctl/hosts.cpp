@@ -241,15 +241,13 @@ std::vector<std::string> urls_of_hosts(const Cluster& cluster) {
   return urls;
 }
 
-std::vector<HostView> hosts_with_placement(const Cluster& cluster, const Hosts& hosts) {
+std::vector<HostView> hosts_to_ask(const Cluster& cluster, const Hosts& hosts) {
   std::vector<HostView> fit = hosts.present;
   const auto rank = [&urls = cluster.urls()](const HostView& host) {
     return std::find(urls.begin(), urls.end(), host.url);
   };
   std::stable_sort(fit.begin(), fit.end(), [&](const HostView& a, const HostView& b) { return rank(a) < rank(b); });
-  std::erase_if(fit,
-                [&](const HostView& host) { return !host.answers() || placement_of(cluster, host.url).is_null(); });
-  if (fit.empty()) throw Failure(kNotDone, "The hosts are too old for this command. Upgrade all of them.");
+  std::erase_if(fit, [](const HostView& host) { return !host.answers(); });
   return fit;
 }
 
@@ -305,17 +303,16 @@ void write_unknown(json::Writer& out, const Hosts& hosts) {
   out.end_array();
 }
 
-bool list_replicas(const Cluster& cluster, const HostView& host, const std::function<void(const json::Value&)>& take) {
+void list_replicas(const Cluster& cluster, const HostView& host, const std::function<void(const json::Value&)>& take) {
   for (std::uint64_t after = 0;;) {
     const Answer answer = cluster.renewed().send(host.url, "GET", fmt::format("/raft/replicas?after={}", after));
-    if (answer.status == 404 || answer.status == 400) return false;
     const json::Value page = content_of(answer, host.url);
     const std::uint64_t before = after;
     for (const json::Value& each : list_in(page, "replicas")) {
       after = number_in(each, "group");
       take(each);
     }
-    if (!is_set_in(page, "more") || after <= before) return true;
+    if (!is_set_in(page, "more") || after <= before) return;
   }
 }
 
@@ -329,14 +326,14 @@ std::vector<libraft::GroupId> groups_in(const json::Value& placement, std::strin
 }
 
 std::vector<libraft::GroupId> typed_groups(const std::string& typed) {
-  auto groups = libraft::placement::parse_group_list(libraft::readable::unwrapped(typed));
+  auto groups = libraft::placement::parse_group_list(libraft::http::unwrapped(typed));
   if (groups && !groups->empty()) return *std::move(groups);
-  throw Failure(kUsage, fmt::format("The groups {} {}.", libraft::readable::in_quotes(typed),
+  throw Failure(kUsage, fmt::format("The groups {} {}.", libraft::http::in_quotes(typed),
                                     libraft::placement::rule_broken_by(typed)));
 }
 
 bool means_all(const std::string& typed) {
-  return libraft::readable::in_lower_case(libraft::readable::unwrapped(typed)) == "all";
+  return libraft::http::in_lower_case(libraft::http::unwrapped(typed)) == "all";
 }
 
 void require_one_cluster(const std::vector<HostView>& hosts) {

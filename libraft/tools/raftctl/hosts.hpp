@@ -21,8 +21,6 @@ struct HostView {
   std::string mismatch = {};  ///< a sentence if another host answers at `url`; this one then counts as silent
 
   [[nodiscard]] bool answers() const { return summary.find("groups") != nullptr; }
-  /// Returns true for a host of release 0.11.0 or earlier, which plans no recovery and sets nothing aside.
-  [[nodiscard]] bool is_old() const { return summary.find("setAside") == nullptr; }
   /// Returns true if `typed` is the id of the host, or the number of a host whose id is a name.
   [[nodiscard]] bool is_named(const std::string& typed) const;
   [[nodiscard]] bool is_contradicted() const { return is_set_in(summary, "contradicted"); }
@@ -54,8 +52,8 @@ struct Hosts {
 [[nodiscard]] std::vector<std::string> host_ids(const Cluster& cluster);
 /// Returns the URLs of all hosts that answer. It is empty if no endpoint is a host.
 [[nodiscard]] std::vector<std::string> urls_of_hosts(const Cluster& cluster);
-/// Returns the hosts that answer and have a placement, the endpoints first. Throws Failure if there is none.
-[[nodiscard]] std::vector<HostView> hosts_with_placement(const Cluster& cluster, const Hosts& hosts);
+/// Returns the present hosts that answer, the endpoints first.
+[[nodiscard]] std::vector<HostView> hosts_to_ask(const Cluster& cluster, const Hosts& hosts);
 /// Returns a line for each of Hosts::strangers, for each host that reports a stranger or is contradicted, and for each
 /// URL that leads to another host.
 [[nodiscard]] std::string remarks_on_strangers(const Hosts& hosts);
@@ -66,10 +64,9 @@ struct Hosts {
 /// Returns a line for each of Hosts::unknown.
 [[nodiscard]] std::string remarks_on_unknown(const Hosts& hosts);
 void write_unknown(json::Writer& out, const Hosts& hosts);
-/// Calls `take` for each element of /raft/replicas. Returns false if the host lacks that page, as before release
-/// 0.11.0.
-bool list_replicas(const Cluster& cluster, const HostView& host, const std::function<void(const json::Value&)>& take);
-/// Returns the page /raft/placement of a host. It is null if the host lacks that page or does not answer.
+/// Calls `take` for each element of /raft/replicas.
+void list_replicas(const Cluster& cluster, const HostView& host, const std::function<void(const json::Value&)>& take);
+/// Returns the page /raft/placement of a host. It is null if the host does not answer.
 [[nodiscard]] json::Value placement_of(const Cluster& cluster, const std::string& url);
 /// Returns the groups in a field of that page.
 [[nodiscard]] std::vector<libraft::GroupId> groups_in(const json::Value& placement, std::string_view name);

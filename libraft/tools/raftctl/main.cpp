@@ -287,7 +287,7 @@ int complete(const CommandLine& line, Settings settings, const std::vector<std::
 bool asks_for_json(const std::vector<std::string>& words) {
   std::string before;
   for (const std::string& given : words) {
-    const std::string word = libraft::readable::in_lower_case(given);
+    const std::string word = libraft::http::in_lower_case(given);
     if (word == "-ojson" || word == "--output=json") return true;
     if (word == "json" && (before == "-o" || before == "--output")) return true;
     before = word;
@@ -333,23 +333,23 @@ int watch(const Settings& settings) {
 
 void trim_hosts(Arguments& given) {
   for (std::string* const id : {&given.node, &given.new_node}) {
-    const std::string trimmed(libraft::readable::unwrapped(*id));
+    const std::string trimmed(libraft::http::unwrapped(*id));
     if (!trimmed.empty()) *id = trimmed;
   }
 }
 
 /// The pages show a name with escapes, and take it in that spelling.
 void escape_names(Arguments& given) {
-  given.node = libraft::readable::printable(given.node);
+  given.node = libraft::http::printable(given.node);
   for (const std::string& text : {given.new_node, given.url}) {
-    if (libraft::readable::printable(text) == text) continue;
-    throw Failure(raftctl::kUsage, libraft::readable::in_quotes(text) + " contains a control character.");
+    if (libraft::http::printable(text) == text) continue;
+    throw Failure(raftctl::kUsage, libraft::http::in_quotes(text) + " contains a control character.");
   }
 }
 
 void read_variable(const char* name, std::string& value) {
   const char* const given = std::getenv(name);
-  const std::string_view text = libraft::readable::unwrapped(given == nullptr ? "" : given);
+  const std::string_view text = libraft::http::unwrapped(given == nullptr ? "" : given);
   if (!text.empty()) value = text;
 }
 
@@ -380,7 +380,7 @@ int run(int argc, const char* const* argv, Settings& settings) {
   declare(line, settings);
   if (argc > 1 && std::string_view(argv[1]) == "__complete") return complete(line, settings, {argv + 2, argv + argc});
   const std::vector<std::string_view> known{"RAFTCTL_ENDPOINTS", "RAFTCTL_CACERT", "RAFTCTL_CERT", "RAFTCTL_KEY"};
-  for (const std::string& sentence : libraft::readable::unknown_variables(known, {"RAFTCTL_"})) {
+  for (const std::string& sentence : libraft::http::unknown_variables(known, {"RAFTCTL_"})) {
     write_text(stderr, fmt::format("Warning: {}\n", sentence));
   }
   if (const auto end = line.parse(argc, argv)) {

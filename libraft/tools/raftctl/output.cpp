@@ -61,7 +61,7 @@ void confirm(const Arguments& given, std::string_view consequence) {
   write_text(stderr, fmt::format("{}\nContinue? [y/N] ", consequence));
   std::string line;
   for (int c = std::getchar(); c != EOF && c != '\n'; c = std::getchar()) line += static_cast<char>(c);
-  const std::string word = libraft::readable::in_lower_case(libraft::readable::unwrapped(line));
+  const std::string word = libraft::http::in_lower_case(libraft::http::unwrapped(line));
   if (word != "y" && word != "yes") throw Failure(kNotDone, "Nothing was changed.");
 }
 

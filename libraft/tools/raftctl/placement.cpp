@@ -3,6 +3,7 @@
 #include "hosts.hpp"
 #include "output.hpp"
 #include "placement/group_list.hpp"
+#include "platform/condition.hpp"
 #include "table.hpp"
 
 #include <libraft/http/typed_input.hpp>
@@ -30,8 +31,7 @@ struct Operation {
   std::string name;  ///< the end of its path
   std::vector<std::pair<const char*, std::string>> texts = {};
   std::uint64_t replicas = 0;
-  bool is_long = false;        ///< it runs only during its request, which therefore has no timeout
-  bool needs_upgrade = false;  ///< release 0.11.0 lacks it
+  bool is_long = false;  ///< it runs only during its request, which therefore has no timeout
 
   [[nodiscard]] Answer send(const Cluster& cluster, const std::string& url, bool has_begun) const {
     json::Writer out;
@@ -52,7 +52,7 @@ struct Operation {
 std::vector<HostView> hosts_of(const Cluster& cluster) {
   const Hosts found = find_hosts(cluster, look_at_hosts(cluster, cluster.urls(), 0), 0);
   write_text(stderr, remarks_on_strangers(found));
-  std::vector<HostView> hosts = hosts_with_placement(cluster, found);
+  std::vector<HostView> hosts = hosts_to_ask(cluster, found);
   // Among strangers, the next host may have the other placement, which the user has not meant.
   const auto has_stranger = [](const HostView& host) { return !text_in(host.summary, "rival").empty(); };
   if (std::any_of(hosts.begin(), hosts.end(), has_stranger)) {
@@ -73,8 +73,6 @@ void carry_out(const Cluster& cluster, const Operation& operation, const std::ve
   do {
     const std::string& url = hosts[turn % hosts.size()].url;
     const Answer answer = operation.send(*attempt, url, has_begun);
-    if (answer.status == 404 && operation.needs_upgrade)
-      throw Failure(kNotDone, fmt::format("The host at {} is too old for this command. Upgrade all hosts first.", url));
     const bool is_not_local = turn % hosts.size() != 0 && error_word_in(answer) == "not_local";
     if (is_worth_repeating(answer) || is_not_local) {
       may_have_begun = may_have_begun || (answer.was_sent && !is_not_local);
@@ -96,11 +94,11 @@ void carry_out(const Cluster& cluster, const Operation& operation, const std::ve
 
 /// A host that does not answer may start later. A host can have several names, so only numbers are compared.
 void require_named_host(const Cluster& cluster, const Arguments& given) {
-  std::string url(libraft::readable::unwrapped(given.url));
+  std::string url(libraft::http::unwrapped(given.url));
   if (url.find("://") == std::string::npos) url.insert(0, "http://");
   const HostView host = look_at_hosts(cluster.renewed(), {url}, 0).front();
   const auto is_number = [](const std::string& id) { return id.find_first_not_of("0123456789") == std::string::npos; };
-  std::string id(libraft::readable::unwrapped(given.new_node));
+  std::string id(libraft::http::unwrapped(given.new_node));
   if (id == host.id || !is_number(id) || !is_number(host.id)) return;
   id.erase(0, id.find_first_not_of('0'));
   if (!id.empty()) require_id(host, id);
@@ -108,7 +106,7 @@ void require_named_host(const Cluster& cluster, const Arguments& given) {
 
 /// In a question, the groups "1,234" must not look like one number.
 std::string spaced_list(const std::vector<GroupId>& groups) {
-  return fmt::format("{}", fmt::join(libraft::readable::split_list(group_list_text(groups)), ", "));
+  return fmt::format("{}", fmt::join(libraft::http::split_list(group_list_text(groups)), ", "));
 }
 
 Report success(const std::string& sentence) {
@@ -120,7 +118,7 @@ Report success(const std::string& sentence) {
 Report show_placement(const Cluster& cluster, const Arguments& /*given*/) {
   const Hosts hosts = find_hosts(cluster, look_at_hosts(cluster, cluster.urls(), 0), 0);
   std::string remarks = remarks_on_strangers(hosts) + remarks_on_set_aside(hosts);
-  const std::string url = hosts_with_placement(cluster, hosts).front().url;
+  const std::string url = hosts_to_ask(cluster, hosts).front().url;
   const Answer answer = cluster.renewed().send(url, "GET", "/raft/placement");
   const json::Value placement = content_of(answer, url);
   if (list_in(placement, "hosts").empty()) return {"This host knows no placement yet.\n" + remarks, answer.body};
@@ -214,26 +212,22 @@ Report set_replicas(const Cluster& cluster, const Arguments& given) {
                           count - given.replicas, count, spaced_list(losing));
   }
   if (!losses.empty()) confirm(given, losses);
-  carry_out(cluster,
-            {.name = "set-replicas", .texts = {{"groups", groups}}, .replicas = given.replicas, .needs_upgrade = true},
-            hosts);
+  carry_out(cluster, {.name = "set-replicas", .texts = {{"groups", groups}}, .replicas = given.replicas}, hosts);
   return success(fmt::format("Each of these groups has {}: {}.", counted(given.replicas, "voter"), groups));
 }
 
 Report cancel_moves(const Cluster& cluster, const Arguments& /*given*/) {
-  carry_out(cluster, {.name = "cancel-moves", .needs_upgrade = true}, hosts_of(cluster));
+  carry_out(cluster, {.name = "cancel-moves"}, hosts_of(cluster));
   return success("No rebalance and no removal of a host is under way. 'raftctl placement' shows the last moves.");
 }
 
 Report begin_maintenance(const Cluster& cluster, const Arguments& given) {
-  carry_out(cluster, {.name = "begin-maintenance", .texts = {{"id", given.node}}, .needs_upgrade = true},
-            hosts_of(cluster));
+  carry_out(cluster, {.name = "begin-maintenance", .texts = {{"id", given.node}}}, hosts_of(cluster));
   return success(fmt::format("Host {} is in maintenance. Run 'raftctl wait' before you stop it.", given.node));
 }
 
 Report end_maintenance(const Cluster& cluster, const Arguments& given) {
-  carry_out(cluster, {.name = "end-maintenance", .texts = {{"id", given.node}}, .needs_upgrade = true},
-            hosts_of(cluster));
+  carry_out(cluster, {.name = "end-maintenance", .texts = {{"id", given.node}}}, hosts_of(cluster));
   return success(fmt::format("Host {} is not in maintenance.", given.node));
 }
 
@@ -247,19 +241,10 @@ Report restore(const Cluster& cluster, const Arguments& given) {
                   fmt::format("Hosts read no pipe. Save the backup in a file on host {}, and name that.", host.id));
   }
   Operation operation{"restore", {{"file", std::filesystem::absolute(given.file).string()}}, given.replicas, true};
-  if (!groups.empty()) {
-    // It would ignore the field, and restore all groups.
-    if (host.is_old()) {
-      throw Failure(
-          kNotDone,
-          fmt::format("Host {} runs release 0.11.0, which cannot restore named groups. Upgrade all hosts first.",
-                      host.id));
-    }
-    operation.texts.emplace_back("groups", groups);
-  }
+  if (!groups.empty()) operation.texts.emplace_back("groups", groups);
   auto done = std::async(std::launch::async, [&] { carry_out(cluster, operation, {host}); });
   std::string shown;
-  while (groups.empty() && done.wait_for(kRestoreProgressInterval) == std::future_status::timeout) {
+  while (groups.empty() && !libraft::platform::is_ready_within(done, kRestoreProgressInterval)) {
     const json::Value placement = placement_of(cluster, host.url);
     const std::size_t running = groups_in(placement, "running").size();
     const std::size_t all = running + groups_in(placement, "waiting").size();

@@ -136,7 +136,6 @@ std::string body_of_question(const Hosts& hosts, const std::string& groups, std:
     };
     if (std::any_of(hosts.present.begin(), hosts.present.end(), has_other_id)) continue;
     alive.push_back(host.id);
-    if (host.is_old()) timeout = {};  // it will never show its replicas, so the plan need not wait for them
   }
   json::Writer out;
   write_names(out.begin_object().member("groups", groups), "alive", alive);
@@ -155,11 +154,7 @@ Planned ask_for_plan(const Cluster& cluster, const std::string& groups) {
   const std::string body = body_of_question(found, groups, cluster.timeout());
   write_text(stderr, "Making the plan. It takes three election timeouts if a group has no quorum.\n");
   std::string refusals;
-  for (const HostView& host : hosts_with_placement(cluster, found)) {
-    if (host.is_old()) {
-      refusals += fmt::format("\n  Host {} runs release 0.11.0, which cannot plan a recovery. Upgrade it.", host.id);
-      continue;
-    }
+  for (const HostView& host : hosts_to_ask(cluster, found)) {
     const Answer answer =
         cluster.with_extra_time(kSurveyTime).send(host.url, "POST", "/raft/placement/plan-recovery", body);
     const std::string word = error_word_in(answer);

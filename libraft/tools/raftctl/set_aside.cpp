@@ -20,7 +20,7 @@ namespace {
 
 SetAside set_aside_on(const Cluster& cluster, const HostView& host) {
   SetAside found{host, {}};
-  for (bool has_more = !host.is_old(); has_more;) {
+  for (bool has_more = true; has_more;) {
     const std::string path = fmt::format("/raft/set-aside?offset={}", found.replicas.size());
     const json::Value page = content_of(cluster.renewed().send(host.url, "GET", path), host.url);
     const json::Array& replicas = list_in(page, "replicas");
@@ -84,7 +84,7 @@ SetAside find_set_aside(const Cluster& cluster, const std::string& host_id, cons
   }
   if (missing.empty()) return {std::move(found.host), std::move(named)};
   throw Failure(kNotDone, fmt::format("Host {} has set no replica {} aside. See 'raftctl set-aside'.", host_id,
-                                      libraft::readable::in_quotes(*missing.begin())));
+                                      libraft::http::in_quotes(*missing.begin())));
 }
 
 std::string remark_on_pending(const HostView& host) {
@@ -128,7 +128,7 @@ Report show_set_aside(const Cluster& cluster, const Arguments& /*given*/) {
 Report discard_set_aside(const Cluster& cluster, const Arguments& given) {
   std::vector<std::string> ids;
   if (!means_all(given.set_aside)) {
-    ids = libraft::readable::split_list(given.set_aside, ", \t\r\n");
+    ids = libraft::http::split_list(given.set_aside, ", \t\r\n");
     if (ids.empty()) throw Failure(kUsage, "Name the replicas, or write 'all'.");
   }
   const SetAside found = find_set_aside(cluster, given.node, ids);

@@ -111,7 +111,7 @@ Node find_contact(const Cluster& cluster, Looks& looks) {
 /// Adds a name, and the ids in hexadecimal for which it can stand. The pages show those if they do not know a name.
 void add_spellings(std::set<std::string>& spellings, const std::string& name) {
   if (name.empty()) return;
-  spellings.insert({name, fmt::format("{:016x}", libraft::readable::node_id_of(name).value)});
+  spellings.insert({name, fmt::format("{:016x}", libraft::http::node_id_of(name).value)});
   std::uint64_t number = 0;
   const char* const end = name.data() + name.size();
   const auto [at, error] = std::from_chars(name.data(), end, number);
@@ -121,19 +121,12 @@ void add_spellings(std::set<std::string>& spellings, const std::string& name) {
 bool is_member(const Node& node, const Member& member) {
   std::set<std::string> own;
   add_spellings(own, node.name());
-  if (!node.members.node.empty()) own.insert(node.members.node);
+  own.insert(node.members.node);
   if (const Member* const self = find(node.members, node.name())) add_spellings(own, self->name);
   std::set<std::string> wanted;
   add_spellings(wanted, member.id);
   add_spellings(wanted, member.name);
   return std::any_of(wanted.begin(), wanted.end(), [&own](const std::string& name) { return own.contains(name); });
-}
-
-/// Before release 0.11.0, a node tells only names, so it cannot be compared with a bare id. A node of release 0.1.0
-/// tells only its display name, which others may not know.
-bool may_have_other_name(const Node& node, const Member& member) {
-  const bool is_bare_id = member.id.find_first_not_of("0123456789abcdef") == std::string::npos;
-  return node.members.node.empty() && (is_bare_id || node.status.find("clusterVersion") == nullptr);
 }
 
 }  // namespace
@@ -144,10 +137,6 @@ std::string mismatch_of(const Node& node, const Member& member, const Node& cont
                        node.members.cluster.text(), member.id, contact.members.cluster.text());
   }
   if (is_member(node, member)) return {};
-  const std::vector<Member>& all = contact.members.list;
-  const bool is_other =
-      std::any_of(all.begin(), all.end(), [&node](const Member& one) { return is_member(node, one); });
-  if (!is_other && may_have_other_name(node, member)) return {};
   return fmt::format("{} leads to {}, and not to {}", node.url, node.name(), member.id);
 }
 

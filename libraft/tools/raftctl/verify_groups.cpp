@@ -1,6 +1,7 @@
 #include "verify_groups.hpp"
 
 #include "output.hpp"
+#include "platform/condition.hpp"
 
 #include <fmt/format.h>
 
@@ -36,9 +37,7 @@ std::vector<ComparedGroup> groups_on(const Cluster& cluster, const std::vector<H
       std::vector<std::string>& having = urls[number_in(replica, "group")];
       having.insert(text_in(replica, "state") == "leader" ? having.begin() : having.end(), host.url);
     };
-    if (host.answers() && !list_replicas(cluster, host, take)) {
-      throw Failure(kNotDone, fmt::format("Host {} is too old to list its groups. Name one with --group.", host.id));
-    }
+    if (host.answers()) list_replicas(cluster, host, take);
   }
   std::vector<ComparedGroup> groups;
   groups.reserve(urls.size());
@@ -88,7 +87,7 @@ void compare_groups(const Cluster& cluster, std::vector<ComparedGroup>& groups) 
     });
   }
   for (std::future<void>& thread : threads) {
-    while (thread.wait_for(kProgressInterval) == std::future_status::timeout) {
+    while (!libraft::platform::is_ready_within(thread, kProgressInterval)) {
       write_text(stderr, fmt::format("Compared {} of {}.\n", done.load(), counted(groups.size(), "group")));
     }
     thread.get();

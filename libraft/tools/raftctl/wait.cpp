@@ -97,26 +97,11 @@ void look_at_nodes(const Cluster& cluster, Round& round) {
   }
 }
 
-/// Asks an old host for each group that the others have named. Its summary has the problems of all its groups.
-void ask_for_each_group(const Cluster& cluster, const HostView& host, Round& round) {
-  const std::uint64_t unhealthy = number_in(host.summary, "unhealthy");
-  if (unhealthy > 0) round.object(fmt::format("Host {} has {} unhealthy groups.", host.id, unhealthy));
-  for (auto& [group, replicas] : round.groups) {
-    if (replicas.contains(host.url)) continue;
-    const Answer answer = cluster.renewed().send(host.url, "GET", fmt::format("/raft/status?group={}", group));
-    if (answer.status != 404) replicas[host.url] = replica_in(content_of(answer, host.url), "host " + host.id);
-  }
-}
-
 /// Follows the members of the groups from the endpoints on, so that it finds the hosts that have replicas today.
 void look_at_replicas(const Cluster& cluster, std::vector<HostView> found, Round& round) {
   std::set<std::string> asked(cluster.urls().begin(), cluster.urls().end());
-  std::vector<HostView> old_hosts;
   while (!found.empty()) {
     std::vector<std::string> further;
-    const auto ask = [&](const std::string& url) {
-      if (asked.insert(url).second) further.push_back(url);
-    };
     for (HostView& host : found) {
       if (!host.answers()) continue;
       const auto take = [&](const json::Value& replica) {
@@ -126,23 +111,21 @@ void look_at_replicas(const Cluster& cluster, std::vector<HostView> found, Round
       if (is_set_in(host.summary, "lacksGroups")) round.object(fmt::format("Host {} lacks its groups.", host.id));
       if (host.is_contradicted())
         round.object(fmt::format("The replicas of host {} may not be those of the cluster.", host.id));
-      if (!list_replicas(cluster, host, take)) {
-        for (const json::Value& member : list_in(host.summary, "members")) ask(text_in(member, "raftUrl"));
-        old_hosts.push_back(host);
-      }
+      list_replicas(cluster, host, take);
       round.answered.insert(host.url);
       round.hosts.push_back(std::move(host));
     }
     require_one_cluster(round.hosts);
-    for (const HostView& host : old_hosts) ask_for_each_group(cluster, host, round);
     for (const auto& [group, replicas] : round.groups) {
       for (const auto& [url, replica] : replicas) {
-        for (const Member& peer : replica.peers) ask(peer.raft_url);
+        for (const Member& peer : replica.peers) {
+          if (asked.insert(peer.raft_url).second) further.push_back(peer.raft_url);
+        }
       }
     }
     found = look_at_hosts(cluster.renewed(), further, 0);
   }
-  if (round.groups.empty()) round.object("No host lists a group. Hosts do that from release 0.11.0 on.");
+  if (round.groups.empty()) round.object("No host lists a group.");
 }
 
 /// The sentence names no group, so that a host that is down takes one line.

@@ -15,7 +15,7 @@
 
 using namespace libraft;
 using namespace std::chrono_literals;
-using readable::HttpReply;
+using http::HttpReply;
 using test::contains_text;
 
 namespace {
@@ -196,7 +196,7 @@ TEST_CASE("the pages refuse changes unless the program allows them") {
 
 TEST_CASE("the pages refuse a change that they could misread") {
   Nodes cluster;
-  AdminOptions options{std::make_shared<readable::NodeNames>(), AdminChanges::everyone, 20s};
+  AdminOptions options{std::make_shared<http::NodeNames>(), AdminChanges::everyone, 20s};
   for (std::uint64_t id = 1; id <= 3; ++id) options.names->add({id}, "n" + std::to_string(id));
   RaftNode& node = cluster.node(cluster.leader);
   const AdminPages pages(node, options);

@@ -14,21 +14,23 @@ namespace libraft::test {
 struct ClusterStatus {
   ClusterStatus() {
     for (const char* name : {"n1", "n2", "n3"}) {
-      const NodeId id = readable::node_id_of(name);
+      const NodeId id = http::node_id_of(name);
       names.add(id, name);
       status.configuration.voters.push_back({id, std::string(name) + ":7000"});
     }
-    names.learn(readable::node_id_of("n2"), "n2", "http://n2:8080");
+    names.learn(http::node_id_of("n2"), "n2", "http://n2:8080");
     status.identity = {{0xc1}, {}, id("n1"), {}};
     status.state = NodeState::running;
     status.term = {5};
+    status.versions = status.configuration.versions = {10};
+    status.own_versions = {{10}, 10};
     status.commit = {70};
     status.applied = {69};
     status.log_start = {{50}, {3}};
     status.log_last = {{71}, {5}};
     status.snapshot = {{60}, {4}};
   }
-  static NodeId id(const char* name) { return readable::node_id_of(name); }
+  static NodeId id(const char* name) { return http::node_id_of(name); }
   /// Makes n1 the leader. The others have everything, and answered just now.
   void lead() {
     status.role = Role::leader;
@@ -46,7 +48,7 @@ struct ClusterStatus {
     }
   }
 
-  readable::NodeNames names;
+  http::NodeNames names;
   admin::Labels labels{&names};
   Status status;
 };

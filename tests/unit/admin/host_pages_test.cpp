@@ -60,7 +60,7 @@ TEST_CASE_METHOD(HostWithPages, "a host lists the progress of its replicas, and 
 TEST_CASE_METHOD(HostWithPages, "the overview of a host has all its groups by role and problem, and their changes") {
   host.group({2})->async_change_membership({{peers[0], peers[1]}, {}}, {}, [](std::error_code) {});
   REQUIRE(comes_true([&] { return host.group({2})->status().configuration.goal.has_value(); }));
-  const readable::HttpReply reply = pages.respond("GET", "/raft/overview");
+  const http::HttpReply reply = pages.respond("GET", "/raft/overview");
   CHECK_THAT(reply.body, contains_text(R"({"id":"2","raftUrl":"http://)" + peers[1].address + R"("}],)"));
   CHECK_THAT(reply.body,
              contains_text(R"("changes":[{"group":"2","newVoters":["2"],"leavingVoters":[]}],"freeBytes":)"));
@@ -136,7 +136,7 @@ TEST_CASE_METHOD(HostCluster, "a host is not ready while its log hangs, although
 }
 
 TEST_CASE_METHOD(HostWithPages, "the probes of a host and of its groups need no thread and no free connection") {
-  readable::HttpServer server({.connections_max = 0, .threads_max = 0});
+  http::HttpServer server({.connections_max = 0, .threads_max = 0});
   pages.install(server);
   REQUIRE_FALSE(server.start());
   const auto get = [&](const std::string& target) {
@@ -171,11 +171,11 @@ TEST_CASE_METHOD(HostWithPages, "the pages of a node serve the group that the qu
 
 TEST_CASE_METHOD(HostWithPages, "the backup of a group lasts over several requests") {
   std::string error;
-  const auto begun = readable::json::parse(pages.respond("POST", "/raft/backup", "group=1", "", true).body, error);
+  const auto begun = http::json::parse(pages.respond("POST", "/raft/backup", "group=1", "", true).body, error);
   REQUIRE((begun && begun->find_string("id") != nullptr));
   const std::string query = "offset=0&id=" + *begun->find_string("id");
   CHECK(pages.respond("POST", "/raft/backup/piece", query + "&group=2", "", true).status == 404);
-  const readable::HttpReply piece = pages.respond("POST", "/raft/backup/piece", query + "&group=1", "", true);
+  const http::HttpReply piece = pages.respond("POST", "/raft/backup/piece", query + "&group=1", "", true);
   CHECK(piece.status == 200);
   CHECK(piece.body.size() == begun->find("size")->u64().value_or(0));
 }

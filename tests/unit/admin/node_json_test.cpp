@@ -24,8 +24,8 @@ TEST_CASE_METHOD(Described, "the status of a follower contains log, term and pee
   status.voted_for = status.leader = id("n2");
   CHECK(json() == R"({"nodeId":"n1","state":"follower","term":5,"leaderId":"n2","votedFor":"n2","commitIndex":70,)"
                   R"("lastApplied":69,"logLen":21,"lastLogIndex":71,"lastLogTerm":5,"logBaseIndex":50,)"
-                  R"("logBaseTerm":3,"snapshotIndex":60,"snapshotsInstalled":2,"clusterVersion":2,)"
-                  R"("stateMachineVersion":0,"newestClusterVersion":2,"newestStateMachineVersion":0,)"
+                  R"("logBaseTerm":3,"snapshotIndex":60,"snapshotsInstalled":2,"clusterVersion":10,)"
+                  R"("stateMachineVersion":0,"newestClusterVersion":10,"newestStateMachineVersion":0,)"
                   R"("holdsVersions":false,"peers":[)"
                   R"({"id":"n2","raftUrl":"http://n2:7000","clientUrl":"http://n2:8080"},)"
                   R"({"id":"n3","raftUrl":"http://n3:7000","clientUrl":""}]})");

@@ -123,7 +123,7 @@ TEST_CASE("a backup into a file begins a group anew if its host restarts") {
   std::mutex mutex;
   std::optional<HostPages> pages;
   int pieces = 0;
-  const auto answer = [&](const readable::HttpRequest& request) {
+  const auto answer = [&](const http::HttpRequest& request) {
     const std::lock_guard lock(mutex);
     AdminOptions options;
     options.changes = AdminChanges::everyone;
@@ -133,7 +133,7 @@ TEST_CASE("a backup into a file begins a group anew if its host restarts") {
     for (const auto& [name, value] : request.query) query.append(name).append("=").append(value).append("&");
     return pages->respond(request.method, request.path, query, request.body);
   };
-  readable::HttpServer server{{}};
+  http::HttpServer server{{}};
   for (const char* path : {"/raft/groups", "/raft/replicas", "/raft/status", "/raft/members"})
     server.route("GET", path, answer);
   for (const char* path : {"/raft/backup", "/raft/backup/piece"}) server.route("POST", path, answer);
@@ -174,7 +174,7 @@ TEST_CASE_METHOD(HostCluster, "a host with a name also has its number, and a zon
   GroupHost& host = start(std::move(setup));
   REQUIRE_FALSE(host.placement().create_groups(range(1, 1)));
   AdminOptions options;
-  options.names = std::make_shared<readable::NodeNames>();
+  options.names = std::make_shared<http::NodeNames>();
   options.names->add({1}, "east");
   options.changes = AdminChanges::everyone;
   HostPages pages(host, options);

@@ -13,10 +13,10 @@
 #include <string>
 
 using namespace std::chrono_literals;
-using libraft::readable::error_reply;
-using libraft::readable::HttpReply;
-using libraft::readable::HttpRequest;
-using libraft::readable::json_reply;
+using libraft::http::error_reply;
+using libraft::http::HttpReply;
+using libraft::http::HttpRequest;
+using libraft::http::json_reply;
 using libraft::test::contains_text;
 using raftctl::Arguments;
 using raftctl::Cluster;
@@ -52,7 +52,7 @@ struct FakeNode {
   std::string members = R"({"ok":true,"members":[{"id":"n1","role":"voter"}],"changing":false})";
   std::deque<HttpReply> replies;  // to changes; the last one stays
   std::string received;           // the changes
-  libraft::readable::HttpServer server{{}};
+  libraft::http::HttpServer server{{}};
 };
 
 Arguments new_node() {
@@ -143,8 +143,9 @@ TEST_CASE("a leader that does not answer at its URL is named") {
 
 TEST_CASE("the status tells whether a node is down or only its pages cannot be reached") {
   FakeNode leader;
-  leader.status = R"({"nodeId":"n1","state":"leader","term":7,"commitIndex":9,"lastApplied":8,"mayFail":1,"peers":[)"
-                  R"({"id":"n2","answers":true,"newestClusterVersion":3,"newestStateMachineVersion":1,)"
+  leader.status = R"({"nodeId":"n1","state":"leader","term":7,"commitIndex":9,"lastApplied":8,"mayFail":1,)"
+                  R"("clusterVersion":9,"newestClusterVersion":9,"peers":[)"
+                  R"({"id":"n2","answers":true,"newestClusterVersion":10,"newestStateMachineVersion":1,)"
                   R"("holdsVersions":true},{"id":"n3","answers":false}]})";
   leader.members =
       R"({"members":[{"id":"n1","role":"voter","raftUrl":"http://a"},)"
@@ -152,20 +153,28 @@ TEST_CASE("the status tells whether a node is down or only its pages cannot be r
   const auto report = raftctl::show_status(Cluster(leader.url, 20s), {});
   CHECK(report.text ==
         "NODE  STATE        TERM  COMMITTED  APPLIED  URL                 VERSION\n"
-        "n1    leader       7     9          8        http://a            2\n"
-        "n2    unreachable                            http://127.0.0.1:1  3/1 (holds)\n"
+        "n1    leader       7     9          8        http://a            9\n"
+        "n2    unreachable                            http://127.0.0.1:1  10/1 (holds)\n"
         "n3    unreachable\n"
         "\n"
-        "The cluster has version 2.\n"
+        "The cluster has version 9.\n"
         "n2 answers the leader, but its admin endpoints cannot be reached from here.\n"
         "n1 leads in term 1.\n");
   CHECK_THAT(
       report.json,
-      contains_text(R"({"leaderId":"n1","mayFail":1,"clusterVersion":2,"stateMachineVersion":0,"nodes":[{"id":"n1",)"));
+      contains_text(R"({"leaderId":"n1","mayFail":1,"clusterVersion":9,"stateMachineVersion":0,"nodes":[{"id":"n1",)"));
   CHECK_THAT(
       report.json,
       contains_text(
-          R"({"id":"n2","role":"voter","raftUrl":"http://127.0.0.1:1","state":"unreachable","newestClusterVersion":3,)"));
+          R"({"id":"n2","role":"voter","raftUrl":"http://127.0.0.1:1","state":"unreachable","newestClusterVersion":10,)"));
+}
+
+TEST_CASE("the status names the step for a member of a release before 0.13.0") {
+  FakeNode leader;
+  leader.status = R"({"nodeId":"n1","state":"leader","clusterVersion":8,"newestClusterVersion":8})";
+  CHECK(raftctl::show_status(Cluster(leader.url, 20s), {})
+            .text.ends_with("\nn1 supports only version 8, as a release before 0.13.0 does. Stop all nodes of that "
+                            "release, and upgrade them together.\n"));
 }
 
 TEST_CASE("the status shows the repairs, abstentions and founding risks of all nodes") {
@@ -222,19 +231,6 @@ TEST_CASE("an empty node belongs to no other cluster, whatever id it has") {
   CHECK(raftctl::show_status(Cluster(empty.url + "," + leader.url, 20s), {}).exit_code == raftctl::kDone);
 }
 
-TEST_CASE("a leader that does not show its change in progress gets no request that could remove another voter") {
-  FakeNode leader;
-  leader.lead();
-  leader.members = R"({"members":[{"id":"n1","role":"voter"},{"id":"n5","role":"learner"}],"changing":true})";
-  Arguments given = new_node();
-  given.node = "n5";
-  for (const auto command : {raftctl::add, raftctl::remove, raftctl::replace}) {
-    const Failure failure = failure_of([&] { return command(Cluster(leader.url, 20s), given); });
-    CHECK_THAT(failure.what(), contains_text("does not tell whether it removes a voter"));
-  }
-  CHECK(leader.received.empty());
-}
-
 TEST_CASE("pages that forbid changes say who can allow them") {
   struct NoState final : libraft::StateMachine {
     void apply(libraft::ApplyBatch&) override {}
@@ -252,7 +248,7 @@ TEST_CASE("pages that forbid changes say who can allow them") {
   options.bootstrap.emplace().voters = {{{1}, "localhost:1"}};
   const auto node = libraft::RaftNode::create(options, std::move(components)).value();
   const libraft::AdminPages pages(*node);
-  libraft::readable::HttpServer server{{}};
+  libraft::http::HttpServer server{{}};
   pages.install(server);
   REQUIRE_FALSE(server.start());
   REQUIRE_FALSE(node->start());

@@ -13,10 +13,10 @@
 namespace libraft::test::recovery {
 namespace {
 
-using readable::error_reply;
-using readable::HttpReply;
-using readable::HttpRequest;
-using readable::json_reply;
+using http::error_reply;
+using http::HttpReply;
+using http::HttpRequest;
+using http::json_reply;
 
 const char* const kPlanOfHost2 = R"({"answering":["1","2"],"lost":["3"],"groups":"","alive":["1","2"],"timeoutMs":9,)"
                                  R"("recoveries":[{"groups":"1,3","survivor":"2","reason":"A."},)"
@@ -32,7 +32,6 @@ class PretendedHost {
 
   explicit PretendedHost(Script script) : script_(std::move(script)) {
     server_.route("GET", "/raft/groups", [this](const HttpRequest&) { return json_reply(200, script_.summary); });
-    server_.route("GET", "/raft/placement", [](const HttpRequest&) { return json_reply(200, "{}"); });
     server_.route("POST", "/raft/placement/plan-recovery",
                   [this](const HttpRequest& request) { return note(request, script_.plan); });
     server_.route("POST", "/raft/placement/apply-recovery",
@@ -56,7 +55,7 @@ class PretendedHost {
   const Script script_;
   std::mutex mutex_;
   std::vector<std::string> bodies_;
-  readable::HttpServer server_{readable::HttpServerOptions{}};
+  http::HttpServer server_{http::HttpServerOptions{}};
 };
 
 std::string summary_of_host(int id) {
@@ -111,14 +110,6 @@ TEST_CASE("recover tells a plan that is out of date from one that may have been 
   CHECK(exit_code_after(error_reply(409, "plan_outdated", "Host 3 answers.")) == raftctl::kNotDone);
   CHECK(exit_code_after(error_reply(503, "unavailable", "The host stops.")) == raftctl::kUnknown);
   CHECK(exit_code_after(json_reply(202, R"({"waiting":"Group 1 starts."})")) == raftctl::kUnknown);
-}
-
-TEST_CASE("recover names a host whose release plans no recovery") {
-  PretendedHost host({R"({"groups":3,"nodeId":"1"})"});
-  const raftctl::Report report = recover_all(host.url());
-  CHECK_THAT(report.text, contains_text("Host 1 runs release 0.11.0, which cannot plan a recovery."));
-  CHECK(report.exit_code == raftctl::kNotDone);
-  CHECK(host.bodies().empty());
 }
 
 }  // namespace libraft::test::recovery

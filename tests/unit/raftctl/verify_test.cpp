@@ -33,7 +33,6 @@ TEST_CASE("verify says what it has compared, and which replica differs") {
   for (const std::uint64_t id : {1u, 2u, 3u}) {
     NodeOptions options;
     options.id = {id};
-    options.founds_with_newest_versions = true;
     options.compare_interval = Duration::max();
     // Only node 1 can lead, however slow the machine is.
     options.bootstrap.emplace().voters = {{{1}, "localhost:1"}};

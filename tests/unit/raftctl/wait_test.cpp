@@ -19,9 +19,9 @@ class PretendedHosts {
  public:
   PretendedHosts() {
     for (std::size_t i = 0; i < hosts_.size(); ++i) {
-      for (const char* path : {"/raft/groups", "/raft/replicas", "/raft/status"}) {
+      for (const char* path : {"/raft/groups", "/raft/replicas"}) {
         hosts_[i].server.route("GET", path,
-                               [this, i](const libraft::readable::HttpRequest& request) { return answer(i, request); });
+                               [this, i](const libraft::http::HttpRequest& request) { return answer(i, request); });
       }
       REQUIRE_FALSE(hosts_[i].server.start());
     }
@@ -34,11 +34,10 @@ class PretendedHosts {
     set(3, R"("state":"follower","lastApplied":9)");
   }
 
-  /// Without `fields`, the host has no replica. An old host does not list its replicas.
-  void set(std::size_t id, std::string fields, bool is_old = false) {
+  /// Without `fields`, the host has no replica.
+  void set(std::size_t id, std::string fields) {
     const std::lock_guard lock(mutex_);
     replicas_.at(id - 1) = std::move(fields);
-    are_old_.at(id - 1) = is_old;
   }
 
   /// Names only the second host and `further` endpoints, and returns the output or the reason of the failure.
@@ -59,11 +58,11 @@ class PretendedHosts {
 
  private:
   struct Host {
-    libraft::readable::HttpServer server{{}};
+    libraft::http::HttpServer server{{}};
   };
 
-  libraft::readable::HttpReply answer(std::size_t i, const libraft::readable::HttpRequest& request) {
-    using libraft::readable::json_reply;
+  libraft::http::HttpReply answer(std::size_t i, const libraft::http::HttpRequest& request) {
+    using libraft::http::json_reply;
     const std::lock_guard lock(mutex_);
     if (request.path == "/raft/groups")
       return json_reply(200, R"({"groups":1,"nodeId":")" + std::to_string(i + 1) + "\"}");
@@ -73,15 +72,12 @@ class PretendedHosts {
     }
     replica.back() = ']';
     replica += '}';
-    if (request.path == "/raft/status") return json_reply(200, replica);
-    if (are_old_.at(i)) return json_reply(404, "{}");
     return json_reply(200, R"({"replicas":[)" + (replicas_.at(i).empty() ? "" : replica) + "]}");
   }
 
   std::mutex mutex_;
   std::array<std::string, 3> urls_;
   std::array<std::string, 3> replicas_;
-  std::array<bool, 3> are_old_{};
   std::array<Host, 3> hosts_;  // last, because their handlers use the rest
 };
 
@@ -116,19 +112,14 @@ TEST_CASE_METHOD(PretendedHosts, "groups does not call a host healthy that lacks
 }
 
 TEST_CASE_METHOD(PretendedHosts, "wait does not pass over an endpoint whose groups it cannot see") {
-  libraft::readable::HttpServer without_pages({});
+  libraft::http::HttpServer without_pages({});
   REQUIRE_FALSE(without_pages.start());
   const std::string url = "http://127.0.0.1:" + std::to_string(without_pages.port());
   CHECK_THAT(wait("," + url), libraft::test::contains_text("The endpoint " + url + " does not list its groups."));
 }
 
-TEST_CASE_METHOD(PretendedHosts, "wait compares an upgraded host with leaders of an older release") {
-  set(1, R"("state":"leader","lastLogIndex":9,"mayFail":1)", true);
-  set(3, R"("state":"follower","lastApplied":9)", true);
-  CHECK(wait() == kSafeToStop);
-  set(2, R"("state":"follower","lastApplied":8)");
-  CHECK(wait() == "It is not safe to stop a node.\nGroup 7: host 2 lags by 1 entry.");
-  set(2, R"("state":"follower","lastApplied":9)", true);
+TEST_CASE_METHOD(PretendedHosts, "wait does not call hosts safe that list no group") {
+  set(2, "");
   CHECK_THAT(wait(), libraft::test::contains_text("No host lists a group."));
 }
 

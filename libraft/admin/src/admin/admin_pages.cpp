@@ -13,6 +13,7 @@
 #include "admin/replies.hpp"
 #include "http/query.hpp"
 #include "http/router.hpp"
+#include "platform/condition.hpp"
 
 #include <libraft/error.hpp>
 #include <libraft/http/json.hpp>
@@ -33,9 +34,9 @@ namespace {
 using admin::health_reply;
 using admin::readable_by_pages;
 using admin::text_reply;
-using readable::error_reply;
-using readable::HttpReply;
-using readable::HttpRequest;
+using http::error_reply;
+using http::HttpReply;
+using http::HttpRequest;
 
 }  // namespace
 
@@ -73,7 +74,7 @@ class AdminPages::Impl {
   }
 
   /// As readyz(), but needs no thread while it waits.
-  void async_readyz(const HttpRequest& request, readable::HttpAnswer done) const {
+  void async_readyz(const HttpRequest& request, http::HttpAnswer done) const {
     if (auto refused = refusal_of_others(request)) return done(*std::move(refused));
     const bool is_verbose = admin::is_verbose(request);
     std::vector<admin::Check> checks = admin::ready_checks(node_.status());
@@ -85,7 +86,7 @@ class AdminPages::Impl {
     });
   }
 
-  [[nodiscard]] readable::HttpServer& open_server(readable::HttpServerOptions options) {
+  [[nodiscard]] http::HttpServer& open_server(http::HttpServerOptions options) {
     return server_.emplace(std::move(options));
   }
 
@@ -133,7 +134,7 @@ class AdminPages::Impl {
       return error_reply(503, "starting", "This node is still reading its data. Retry in a moment.");
     }
     return readable_by_pages(
-        readable::json_reply(200, admin::status_json(status, node_.metrics(), labels_, options_.url_of)));
+        http::json_reply(200, admin::status_json(status, node_.metrics(), labels_, options_.url_of)));
   }
   [[nodiscard]] HttpReply ui(const HttpRequest& request) const {
     std::string page(live_view_page());
@@ -165,37 +166,31 @@ class AdminPages::Impl {
     node_.async_snapshot(
         std::max<Duration>(options_.timeout, std::chrono::minutes(10)),
         [saved](std::error_code error, LogId id) { saved->set_value(error ? Result<LogId>(error) : id); });
-    const auto patience = std::min<std::chrono::milliseconds>(options_.timeout, std::chrono::years(100));
     const Result<LogId> last =
-        result.wait_for(patience) == std::future_status::ready ? result.get() : Result<LogId>(errc::timeout);
+        platform::is_ready_within(result, options_.timeout) ? result.get() : Result<LogId>(errc::timeout);
     if (!last && last.error() != errc::timeout) {
       return error_reply(503, "unavailable", "There is no new snapshot: " + last.error().message() + ".");
     }
-    readable::json::Writer out;
+    http::json::Writer out;
     out.begin_object().member("ok", true);
     out.member("snapshotIndex", (last ? *last : node_.status().snapshot).index.value).end_object();
-    return readable::json_reply(last ? 200 : 202, out.take().value_or("{}"));
+    return http::json_reply(last ? 200 : 202, out.take().value_or("{}"));
   }
   [[nodiscard]] HttpReply verify(const HttpRequest&) const {
     // The leader gives up on a lagging member by itself, but a digest of a large state takes time.
     const auto result = node_.verify(std::max<Duration>(options_.timeout, std::chrono::minutes(1)));
-    if (result) return readable::json_reply(200, admin::verification_json(*result, labels_));
+    if (result) return http::json_reply(200, admin::verification_json(*result, labels_));
     if (result.error() == errc::not_leader) {
-      return readable::json_reply(409, admin::not_leader_json(node_.status(), labels_, options_.url_of));
+      return http::json_reply(409, admin::not_leader_json(node_.status(), labels_, options_.url_of));
     }
-    const std::string message = "The replicas were not compared: " + result.error().message() + ".";
-    return result.error() == errc::cluster_too_old ? error_reply(409, "cluster_too_old", message)
-                                                   : error_reply(503, "unavailable", message);
+    return error_reply(503, "unavailable", "The replicas were not compared: " + result.error().message() + ".");
   }
   [[nodiscard]] HttpReply forget_clients(const HttpRequest&) const {
     const auto done = node_.forget_expired_clients(options_.timeout);
-    if (done.error() == errc::cluster_too_old) {
-      return error_reply(409, "cluster_too_old", "Nothing was changed: " + done.error().message() + ".");
-    }
     if (!done) return error_reply(done.error());
-    readable::json::Writer out;
+    http::json::Writer out;
     out.begin_object().member("ok", true).member("index", done->index.value).end_object();
-    return readable::json_reply(200, out.take().value_or("{}"));
+    return http::json_reply(200, out.take().value_or("{}"));
   }
 
   /// Only a linearizable read shows whether the node has everything that the cluster has acknowledged.
@@ -215,7 +210,7 @@ class AdminPages::Impl {
   const admin::Labels labels_{options_.names.get()};
   const admin::MemberChanges changes_{node_, labels_, options_};
   mutable admin::Downloads downloads_;
-  std::optional<readable::HttpServer> server_;  // of serve(); destroyed first, because it uses the rest
+  std::optional<http::HttpServer> server_;  // of serve(); destroyed first, because it uses the rest
 };
 
 const std::array<AdminPages::Impl::Page, AdminPages::Impl::kPages> AdminPages::Impl::pages{{
@@ -248,7 +243,7 @@ AdminPages::~AdminPages() = default;
 HttpReply AdminPages::respond(std::string_view method, std::string_view path, std::string_view query,
                               std::string_view body, bool is_local) const {
   if (method == "HEAD") method = "GET";
-  auto parameters = readable::parse_query(query);
+  auto parameters = http::parse_query(query);
   if (!parameters) return error_reply(400, "bad_query", "The query is malformed.");
   return answer({method, path, *std::move(parameters), body, is_local});
 }
@@ -263,12 +258,12 @@ HttpReply AdminPages::answer(const HttpRequest& request) const {
   return admin::no_page_reply(is_path);
 }
 
-void AdminPages::probe(const HttpRequest& request, readable::HttpAnswer done) const {
+void AdminPages::probe(const HttpRequest& request, http::HttpAnswer done) const {
   request.path == "/readyz" ? impl_->async_readyz(request, std::move(done)) : done(answer(request));
 }
 
-void AdminPages::route_all(readable::HttpServer& server, const readable::BlockingHttpHandler& handler,
-                           const readable::HttpHandler& probe_handler) {
+void AdminPages::route_all(http::HttpServer& server, const http::BlockingHttpHandler& handler,
+                           const http::HttpHandler& probe_handler) {
   for (const Impl::Page& page : Impl::pages) {
     const std::string method(page.method);
     const std::string path(page.path);
@@ -279,18 +274,18 @@ void AdminPages::route_all(readable::HttpServer& server, const readable::Blockin
   }
 }
 
-void AdminPages::install(readable::HttpServer& server) const {
+void AdminPages::install(http::HttpServer& server) const {
   route_all(
       server, [this](const HttpRequest& request) { return answer(request); },
-      [this](const HttpRequest& request, readable::HttpAnswer done) { probe(request, std::move(done)); });
+      [this](const HttpRequest& request, http::HttpAnswer done) { probe(request, std::move(done)); });
 }
 
 HttpReply redirect_to_live_view() {
   return {307, "See ui\n", {{"Location", "ui"}}, "text/plain; charset=utf-8"};
 }
 
-Result<std::uint16_t> AdminPages::serve(readable::HttpServerOptions options) {
-  readable::HttpServer& server = impl_->open_server(std::move(options));
+Result<std::uint16_t> AdminPages::serve(http::HttpServerOptions options) {
+  http::HttpServer& server = impl_->open_server(std::move(options));
   install(server);
   server.route("GET", "/", [](const HttpRequest&) { return redirect_to_live_view(); });
   server.allow_read_only("GET", "/");

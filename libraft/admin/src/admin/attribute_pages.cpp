@@ -19,7 +19,7 @@
 namespace libraft::admin {
 namespace {
 
-MemberUpdate read_update(ChangeRequest& asked, const readable::HttpRequest& request) {
+MemberUpdate read_update(ChangeRequest& asked, const http::HttpRequest& request) {
   asked.read_body(request.body, {"id", "priority", "metadata"});
   MemberUpdate update{asked.node(asked.text("id", "bad_id")).id};
   if (update.id == NodeId{}) asked.refuse("bad_id", "The id is missing or not a string.");
@@ -38,12 +38,6 @@ MemberUpdate read_update(ChangeRequest& asked, const readable::HttpRequest& requ
   return update;
 }
 
-readable::HttpReply too_old_for_attributes() {
-  return readable::error_reply(
-      409, "cluster_too_old",
-      fmt::format("Nothing was changed: priorities and metadata need cluster version {}.", kAttributesClusterVersion));
-}
-
 bool lists_member(const Configuration& members, NodeId id) {
   const auto is_it = [id](const Peer& peer) { return peer.id == id; };
   return std::any_of(members.voters.begin(), members.voters.end(), is_it) ||
@@ -58,21 +52,20 @@ bool has_committed(const Status& status, const MemberUpdate& update) {
 
 }  // namespace
 
-readable::HttpReply update_member(RaftNode& node, const Labels& labels, const AdminOptions& options,
-                                  const readable::HttpRequest& request) {
+http::HttpReply update_member(RaftNode& node, const Labels& labels, const AdminOptions& options,
+                              const http::HttpRequest& request) {
   ChangeRequest asked(labels, node.status().configuration);
   MemberUpdate update = read_update(asked, request);
   if (asked.refusal()) return *asked.refusal();
   const std::error_code error = node.update_member(std::move(update), options.timeout);
-  if (!error) return readable::json_reply(200, members_json(node.status(), labels, options.url_of));
-  if (error == errc::not_leader)
-    return readable::json_reply(409, not_leader_json(node.status(), labels, options.url_of));
-  if (error == errc::invalid_argument) return readable::error_reply(400, "bad_member", "The node is no member.");
-  return error == errc::cluster_too_old ? too_old_for_attributes() : readable::error_reply(error);
+  if (!error) return http::json_reply(200, members_json(node.status(), labels, options.url_of));
+  if (error == errc::not_leader) return http::json_reply(409, not_leader_json(node.status(), labels, options.url_of));
+  if (error == errc::invalid_argument) return http::error_reply(400, "bad_member", "The node is no member.");
+  return http::error_reply(error);
 }
 
-readable::HttpReply update_member(GroupHost& host, const Labels& labels, const AdminOptions& options,
-                                  const readable::HttpRequest& request) {
+http::HttpReply update_member(GroupHost& host, const Labels& labels, const AdminOptions& options,
+                              const http::HttpRequest& request) {
   Configuration hosts;
   for (const auto& [id, address] : host.summary().hosts) hosts.voters.push_back({id, address});
   ChangeRequest asked(labels, hosts);
@@ -99,17 +92,13 @@ readable::HttpReply update_member(GroupHost& host, const Labels& labels, const A
     calls.emplace_back(node, result->get_future());
     node->async_update_member(update, options.timeout, [result](std::error_code error) { result->set_value(error); });
   }
-  bool is_too_old = false;
   for (auto& [node, result] : calls) {
-    const std::error_code error = result.get();
-    if (!error) --remaining;
-    is_too_old = is_too_old || error == errc::cluster_too_old;
+    if (!result.get()) --remaining;
   }
-  readable::json::Writer out;
+  http::json::Writer out;
   out.begin_object().member("ok", true).member("groups", groups).member("remaining", remaining);
   if (had_priority_zero && update.priority > 0u) out.member("raisedFromZero", true);
-  if (is_too_old) out.member("clusterTooOld", true);
-  return readable::json_reply(200, out.end_object().take().value_or("{}"));
+  return http::json_reply(200, out.end_object().take().value_or("{}"));
 }
 
 }  // namespace libraft::admin

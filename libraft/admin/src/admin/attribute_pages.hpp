@@ -8,10 +8,10 @@
 
 namespace libraft::admin {
 
-[[nodiscard]] readable::HttpReply update_member(RaftNode& node, const Labels& labels, const AdminOptions& options,
-                                                const readable::HttpRequest& request);
+[[nodiscard]] http::HttpReply update_member(RaftNode& node, const Labels& labels, const AdminOptions& options,
+                                            const http::HttpRequest& request);
 /// Updates the member in each group that this host leads. The reply counts the groups that still have other values.
-[[nodiscard]] readable::HttpReply update_member(GroupHost& host, const Labels& labels, const AdminOptions& options,
-                                                const readable::HttpRequest& request);
+[[nodiscard]] http::HttpReply update_member(GroupHost& host, const Labels& labels, const AdminOptions& options,
+                                            const http::HttpRequest& request);
 
 }  // namespace libraft::admin

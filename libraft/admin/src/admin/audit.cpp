@@ -22,14 +22,14 @@ std::string audited_text(std::string_view text) {
   return shown + (text.size() > kAuditedBytesMax ? "'..." : "'");
 }
 
-std::string action_of(const readable::HttpRequest& request) {
+std::string action_of(const http::HttpRequest& request) {
   std::string query;
   for (const auto& [name, value] : request.query)
     query += fmt::format("{}{}={}", query.empty() ? "" : "&", name, value);
   std::string action = fmt::format("{} {}", request.method, request.path);
   if (!query.empty()) action += " query " + audited_text(query);
   if (!request.body.empty()) action += " body " + audited_text(request.body);
-  const readable::ClientIdentity& client = request.client;
+  const http::ClientIdentity& client = request.client;
   action += client.serial.empty() ? " by a client without a certificate"
                                   : fmt::format(" by {} (serial {})", audited_text(client.name), client.serial);
   return client.address.empty() ? action : action + " from " + client.address;
@@ -37,12 +37,12 @@ std::string action_of(const readable::HttpRequest& request) {
 
 }  // namespace
 
-AuditedAction::AuditedAction(std::shared_ptr<Logger> logger, const readable::HttpRequest& request)
+AuditedAction::AuditedAction(std::shared_ptr<Logger> logger, const http::HttpRequest& request)
     : logger_(std::move(logger)), action_(action_of(request)) {
   if (logger_ && logger_->is_enabled(LogLevel::info)) logger_->log(LogLevel::info, "audit: " + action_ + ": requested");
 }
 
-void AuditedAction::end(const readable::HttpReply& reply) const {
+void AuditedAction::end(const http::HttpReply& reply) const {
   const LogLevel level = reply.status == 403 ? LogLevel::warning : LogLevel::info;
   if (logger_ && logger_->is_enabled(level))
     logger_->log(level, fmt::format("audit: {}: status {}", action_, reply.status));

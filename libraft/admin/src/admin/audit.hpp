@@ -14,10 +14,10 @@ namespace libraft::admin {
 class AuditedAction {
  public:
   /// `logger` may be null.
-  AuditedAction(std::shared_ptr<Logger> logger, const readable::HttpRequest& request);
+  AuditedAction(std::shared_ptr<Logger> logger, const http::HttpRequest& request);
 
   /// Logs the outcome.
-  void end(const readable::HttpReply& reply) const;
+  void end(const http::HttpReply& reply) const;
 
  private:
   std::shared_ptr<Logger> logger_;

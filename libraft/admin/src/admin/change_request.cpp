@@ -13,19 +13,19 @@
 
 namespace libraft::admin {
 
-using readable::in_lower_case;
-using readable::in_quotes;
+using http::in_lower_case;
+using http::in_quotes;
 
-std::optional<readable::HttpReply> refusal_of_unknown(const readable::HttpRequest& request, std::string_view parameters,
-                                                      Body body) {
-  const std::vector<std::string> known = readable::split_list(parameters);
+std::optional<http::HttpReply> refusal_of_unknown(const http::HttpRequest& request, std::string_view parameters,
+                                                  Body body) {
+  const std::vector<std::string> known = http::split_list(parameters);
   for (const auto& [name, value] : request.query) {
     if (std::find(known.begin(), known.end(), name) != known.end()) continue;
-    return readable::error_reply(
+    return http::error_reply(
         400, "bad_query",
         fmt::format("The parameter {} is unknown. The known ones are: {}.", in_quotes(name), fmt::join(known, ", ")));
   }
-  if (body == Body::fields || readable::unwrapped(request.body).empty()) return std::nullopt;
+  if (body == Body::fields || http::unwrapped(request.body).empty()) return std::nullopt;
   const Labels labels(nullptr);
   ChangeRequest asked(labels, {});
   asked.read_body(request.body, {});
@@ -41,18 +41,18 @@ ChangeRequest::ChangeRequest(const Labels& labels, const Configuration& members)
 }
 
 void ChangeRequest::read_body(std::string_view body, std::initializer_list<std::string_view> fields,
-                              const readable::json::ReadLimits& limits) {
+                              const http::json::ReadLimits& limits) {
   std::string problem;
-  auto value = readable::json::parse(body, problem, limits);
+  auto value = http::json::parse(body, problem, limits);
   if (!value) return refuse("bad_json", "The body is " + problem + ".");
   if (value->object() == nullptr) return refuse("bad_json", "The body is not a JSON object.");
   allow_only(*value, fields);
   body_ = *std::move(value);
 }
 
-void ChangeRequest::allow_only(const readable::json::Value& object, std::initializer_list<std::string_view> fields) {
+void ChangeRequest::allow_only(const http::json::Value& object, std::initializer_list<std::string_view> fields) {
   if (object.object() == nullptr) return;
-  for (const readable::json::Member& member : *object.object()) {
+  for (const http::json::Member& member : *object.object()) {
     if (std::find(fields.begin(), fields.end(), member.name) != fields.end()) continue;
     const std::string known = fields.size() == 0 ? "This request has no fields."
                                                  : fmt::format("The known ones are: {}.", fmt::join(fields, ", "));
@@ -61,12 +61,12 @@ void ChangeRequest::allow_only(const readable::json::Value& object, std::initial
 }
 
 bool ChangeRequest::has(std::string_view field) const {
-  const readable::json::Value* const value = body_.find(field);
+  const http::json::Value* const value = body_.find(field);
   return value != nullptr && !value->is_null();
 }
 
 std::string ChangeRequest::text(std::string_view field, std::string_view word) {
-  const readable::json::Value* const value = body_.find(field);
+  const http::json::Value* const value = body_.find(field);
   if (value == nullptr || value->is_null()) return {};
   if (value->string() != nullptr) return *value->string();
   refuse(word, fmt::format("The field {} is not a string.", field));
@@ -74,14 +74,14 @@ std::string ChangeRequest::text(std::string_view field, std::string_view word) {
 }
 
 std::uint64_t ChangeRequest::number(std::string_view field, std::string_view word) {
-  const readable::json::Value* const value = body_.find(field);
+  const http::json::Value* const value = body_.find(field);
   if (value == nullptr || value->is_null()) return 0;
   if (!value->u64()) refuse(word, fmt::format("The field {} is not a whole number.", field));
   return value->u64().value_or(0);
 }
 
 std::vector<GroupId> ChangeRequest::groups(std::string_view list) {
-  auto parsed = placement::parse_group_list(readable::unwrapped(list));
+  auto parsed = placement::parse_group_list(http::unwrapped(list));
   if (!parsed) refuse("bad_groups", fmt::format("The groups {}.", placement::rule_broken_by(list)));
   return std::move(parsed).value_or(std::vector<GroupId>());
 }
@@ -95,7 +95,7 @@ ChangeRequest::Node ChangeRequest::node(const std::string& name) {
   const auto id = labels_.id(name, members_);
   if (!id) refuse("bad_id", fmt::format("The id {} is not a number from 1 on. {}", in_quotes(name), known_ids()));
   if (id && std::find(members_.begin(), members_.end(), *id) != members_.end()) return {*id, true};
-  const std::string plain = in_lower_case(readable::unwrapped(name));
+  const std::string plain = in_lower_case(http::unwrapped(name));
   for (const NodeId member : members_) {
     if (plain != in_lower_case(labels_.text(member)) && plain != in_lower_case(labels_.protocol_name(member))) continue;
     refuse("bad_id", fmt::format("{} is no member, but {} is. Write the name exactly.", in_quotes(name),
@@ -114,12 +114,12 @@ Peer ChangeRequest::new_node(const AdminOptions& options) {
   const std::string name = text("id", "bad_id");
   if (name.empty()) refuse("bad_id", "The id is missing or not a string.");
   std::string problem;
-  const auto url = readable::parse_typed_url(text("raftUrl", "bad_url"), "http", problem);
+  const auto url = http::parse_typed_url(text("raftUrl", "bad_url"), "http", problem);
   if (!url) refuse("bad_url", fmt::format("The raftUrl {}. Use http://host:port.", problem));
   const Node added = node(name);
-  problem = readable::node_name_problem(name);
-  if (readable::printable(name) != name) problem = in_quotes(name) + " contains a control character";
-  if (problem.empty() && readable::unwrapped(name) != name) {
+  problem = http::node_name_problem(name);
+  if (http::printable(name) != name) problem = in_quotes(name) + " contains a control character";
+  if (problem.empty() && http::unwrapped(name) != name) {
     problem = in_quotes(name) + " has white space or quotes around it";
   }
   if (!added.is_member && !problem.empty()) refuse("bad_id", fmt::format("The id {}.", problem));
@@ -135,7 +135,7 @@ Peer ChangeRequest::new_node(const AdminOptions& options) {
 }
 
 void ChangeRequest::refuse(std::string_view word, const std::string& sentence) {
-  if (!refusal_) refusal_ = readable::error_reply(400, word, sentence);
+  if (!refusal_) refusal_ = http::error_reply(400, word, sentence);
 }
 
 }  // namespace libraft::admin

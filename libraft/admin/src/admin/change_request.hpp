@@ -23,8 +23,8 @@ enum class Body { none, fields };
 
 /// Refuses a request whose query has another parameter than `parameters`, a list such as "id, offset". With
 /// Body::none, it also refuses each field of the body. The caller would believe that these had an effect.
-[[nodiscard]] std::optional<readable::HttpReply> refusal_of_unknown(const readable::HttpRequest& request,
-                                                                    std::string_view parameters, Body body);
+[[nodiscard]] std::optional<http::HttpReply> refusal_of_unknown(const http::HttpRequest& request,
+                                                                std::string_view parameters, Body body);
 
 /// The first mistake is kept as refusal(), and later results are then meaningless.
 class ChangeRequest {
@@ -39,10 +39,10 @@ class ChangeRequest {
 
   /// Reads a JSON object that may have these fields, and refuses any other.
   void read_body(std::string_view body, std::initializer_list<std::string_view> fields,
-                 const readable::json::ReadLimits& limits = {.values_max = kValuesMax});
-  [[nodiscard]] const readable::json::Value& body() const { return body_; }
+                 const http::json::ReadLimits& limits = {.values_max = kValuesMax});
+  [[nodiscard]] const http::json::Value& body() const { return body_; }
   /// Refuses the request if an object within its body has another field than these.
-  void allow_only(const readable::json::Value& object, std::initializer_list<std::string_view> fields);
+  void allow_only(const http::json::Value& object, std::initializer_list<std::string_view> fields);
   /// Returns false if the field is missing or null.
   [[nodiscard]] bool has(std::string_view field) const;
   /// Returns a field. Empty if it is missing or null. `word` names the error.
@@ -58,7 +58,7 @@ class ChangeRequest {
   [[nodiscard]] Peer new_node(const AdminOptions& options);
 
   void refuse(std::string_view word, const std::string& sentence);
-  [[nodiscard]] const std::optional<readable::HttpReply>& refusal() const { return refusal_; }
+  [[nodiscard]] const std::optional<http::HttpReply>& refusal() const { return refusal_; }
 
  private:
   /// Far more than a flat object needs. It bounds the memory for a body that has something else.
@@ -66,8 +66,8 @@ class ChangeRequest {
 
   const Labels& labels_;
   std::vector<NodeId> members_;  // also those that are joining or leaving
-  readable::json::Value body_;
-  std::optional<readable::HttpReply> refusal_;
+  http::json::Value body_;
+  std::optional<http::HttpReply> refusal_;
 };
 
 }  // namespace libraft::admin

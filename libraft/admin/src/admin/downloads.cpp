@@ -17,9 +17,9 @@
 namespace libraft::admin {
 namespace {
 
-using readable::error_reply;
-using readable::HttpReply;
-using readable::HttpRequest;
+using http::error_reply;
+using http::HttpReply;
+using http::HttpRequest;
 using Clock = std::chrono::steady_clock;
 
 constexpr std::uint64_t kPieceBytes = 1u << 20;
@@ -73,10 +73,10 @@ HttpReply Downloads::begin(const HttpRequest& request, const Maker& make) {
     if (!make_room()) return too_many_downloads();
     slots_[id] = {std::move(download), Clock::now(), request.connection};
   }
-  readable::json::Writer out;
+  http::json::Writer out;
   out.begin_object().member("ok", true).member("id", id).member("size", info.size);
   out.member("lastIndex", info.snapshot.last.index.value).end_object();
-  return readable::json_reply(200, out.take().value_or("{}"));
+  return http::json_reply(200, out.take().value_or("{}"));
 }
 
 HttpReply Downloads::piece(const HttpRequest& request) {
@@ -106,7 +106,7 @@ HttpReply Downloads::piece(const HttpRequest& request) {
 HttpReply Downloads::end(const HttpRequest& request) {
   const std::lock_guard lock(mutex_);
   slots_.erase(parameter(request, "id"));
-  return readable::json_reply(200, R"({"ok":true})");
+  return http::json_reply(200, R"({"ok":true})");
 }
 
 void Downloads::end_idle() {
@@ -120,7 +120,7 @@ void Downloads::end_idle() {
     std::erase_if(slots_, [](const auto& slot) { return !slot.second.download; });
   }
   // A probe calls this, and it may take long to close a large file.
-  if (!idle.empty()) readable::try_blocking([&idle] { idle.clear(); });
+  if (!idle.empty()) http::try_blocking([&idle] { idle.clear(); });
 }
 
 /// A client may also open a connection for each piece. So a closed one ends a download only if its place is needed, and

@@ -19,14 +19,14 @@ namespace libraft::admin {
 class Downloads {
  public:
   /// Returns a backup, or the reply that says why there is none.
-  using Maker = std::function<std::variant<Backup, readable::HttpReply>()>;
+  using Maker = std::function<std::variant<Backup, http::HttpReply>()>;
 
   /// Begins the download of a backup of `node`.
-  [[nodiscard]] readable::HttpReply begin(const readable::HttpRequest& request, RaftNode& node);
+  [[nodiscard]] http::HttpReply begin(const http::HttpRequest& request, RaftNode& node);
   /// Calls `make` only if there is room for another download.
-  [[nodiscard]] readable::HttpReply begin(const readable::HttpRequest& request, const Maker& make);
-  [[nodiscard]] readable::HttpReply piece(const readable::HttpRequest& request);
-  [[nodiscard]] readable::HttpReply end(const readable::HttpRequest& request);
+  [[nodiscard]] http::HttpReply begin(const http::HttpRequest& request, const Maker& make);
+  [[nodiscard]] http::HttpReply piece(const http::HttpRequest& request);
+  [[nodiscard]] http::HttpReply end(const http::HttpRequest& request);
   /// Ends the downloads that their clients have left, because each keeps a snapshot on the disk.
   void end_idle();
 
@@ -40,7 +40,7 @@ class Downloads {
 
   /// Returns false if all places belong to clients that are still connected. Call it under the lock.
   [[nodiscard]] bool make_room();
-  [[nodiscard]] std::shared_ptr<Download> find(const readable::HttpRequest& request);
+  [[nodiscard]] std::shared_ptr<Download> find(const http::HttpRequest& request);
 
   std::mutex mutex_;
   std::map<std::string, Slot> slots_;  // by mutex_

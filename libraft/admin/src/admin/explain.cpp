@@ -175,6 +175,10 @@ class Explanation {
   void describe_versions() {
     const Versions& now = status_.versions;
     const Versions& newest = status_.own_versions.newest;
+    if (status_.leader && !is_leader() && status_.commit != LogIndex{} && now.cluster < kOldestClusterVersion) {
+      say("{} takes no commands until the cluster has version {}. If that does not happen, upgrade the leader.", self(),
+          kOldestClusterVersion);
+    }
     if (now.cluster >= newest.cluster && now.state_machine >= newest.state_machine) return;
     const std::string stays = now.cluster < newest.cluster
                                   ? fmt::format("The cluster stays at version {}", now.cluster)
@@ -206,7 +210,7 @@ class Explanation {
  private:
   template <class... Args>
   void say(fmt::format_string<Args...> sentence, Args&&... args) {
-    text_ += readable::printable(fmt::format(sentence, std::forward<Args>(args)...));
+    text_ += http::printable(fmt::format(sentence, std::forward<Args>(args)...));
     text_ += '\n';
   }
 
@@ -230,9 +234,7 @@ class Explanation {
         return say("{} has not answered for {:.1f} s.", name,
                    std::chrono::duration<double>(follower.silent_for).count());
       case Availability::too_old:
-        return say("{} is refused: it {}. Upgrade it or {}.", name,
-                   why_too_old(follower.versions.value_or(MemberVersions{}), status_.configuration.versions),
-                   is_new_voter(follower.id) ? "cancel the change of the members" : "remove it");
+        return describe_refusal(name, follower);
       case Availability::impaired:
         return describe_impairment(name, follower.impairment);
       case Availability::stopping:
@@ -243,6 +245,15 @@ class Explanation {
       case Availability::available:
         return describe_log(name, follower);
     }
+  }
+
+  void describe_refusal(const std::string& name, const PeerProgress& follower) {
+    const MemberVersions versions = follower.versions.value_or(MemberVersions{});
+    const std::string reason = why_too_old(versions, status_.configuration.versions);
+    // Below the floor, the reason names the step itself.
+    if (versions.newest.cluster < kOldestClusterVersion) return say("{} is refused: it {}.", name, reason);
+    say("{} is refused: it {}. Upgrade it or {}.", name, reason,
+        is_new_voter(follower.id) ? "cancel the change of the members" : "remove it");
   }
 
   void describe_log(const std::string& name, const PeerProgress& follower) {

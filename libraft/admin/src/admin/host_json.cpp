@@ -17,7 +17,7 @@
 namespace libraft::admin {
 namespace {
 
-using HostWriter = readable::json::Writer;
+using HostWriter = http::json::Writer;
 
 /// The reason of a failure may differ for each group.
 constexpr std::size_t kProblemTextsMax = 100;
@@ -57,7 +57,6 @@ void write_set_aside(HostWriter& out, std::span<const SetAsideReplica> replicas,
   out.end_array();
 }
 
-/// A host of release 0.11.0 has no field `setAside`, and raftctl knows it by that.
 void write_histories(HostWriter& out, const HostSummary& summary, const Labels& labels) {
   out.member("setAside", summary.set_aside).member("setAsideBytes", summary.set_aside_bytes);
   if (summary.placement != Incarnation{}) out.member("placement", fmt::format("{:016x}", summary.placement.value));

@@ -27,9 +27,9 @@ class HostJson {
   [[nodiscard]] std::string overview() const;
 
  private:
-  void write_hosts(readable::json::Writer& out, const HostSummary& summary) const;
-  void write_identity(readable::json::Writer& out) const;
-  void write_change(readable::json::Writer& out, const Status& status) const;
+  void write_hosts(http::json::Writer& out, const HostSummary& summary) const;
+  void write_identity(http::json::Writer& out) const;
+  void write_change(http::json::Writer& out, const Status& status) const;
 
   const GroupHost& host_;
   const Labels& labels_;

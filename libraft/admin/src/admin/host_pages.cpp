@@ -26,8 +26,8 @@ namespace libraft {
 
 class HostPages::Impl {
  public:
-  using Reply = readable::HttpReply;
-  using Request = readable::HttpRequest;
+  using Reply = http::HttpReply;
+  using Request = http::HttpRequest;
 
   static constexpr std::string_view kSummaryPath = "/raft/groups";
   static constexpr std::string_view kReplicasPath = "/raft/replicas";
@@ -46,7 +46,7 @@ class HostPages::Impl {
     if (path == "/raft/options" || path == "/raft/attributes") return answer_for_all_groups(request);
     if (path != "/ui" && !admin::is_probe(path)) {
       if (!path.starts_with("/raft/") && path != "/explain") return admin::no_page_reply(false);
-      return readable::error_reply(400, "needs_group", "This node hosts many groups. Name one, as in ?group=1.");
+      return http::error_reply(400, "needs_group", "This node hosts many groups. Name one, as in ?group=1.");
     }
     if (request.method != "GET") return admin::no_page_reply(true);
     if (path == "/ui") return admin::html_reply(std::string(admin::host_view_page()));
@@ -76,14 +76,14 @@ class HostPages::Impl {
   }
 
   /// Does not block. Of all probes, only those of one group may have to wait.
-  void probe(const Request& request, readable::HttpAnswer done) {
+  void probe(const Request& request, http::HttpAnswer done) {
     std::shared_ptr<RaftNode> node = request.query.contains("group") ? host_.group(group_of(request)) : nullptr;
     if (!node) return done(request.query.contains("group") ? refusal_of_group(request) : answer(request));
     const auto group = std::make_shared<GroupPages>(std::move(node), options_);
     group->pages.probe(request, [group, done = std::move(done)](Reply reply) { done(std::move(reply)); });
   }
 
-  [[nodiscard]] readable::HttpServer& open_server(readable::HttpServerOptions options) {
+  [[nodiscard]] http::HttpServer& open_server(http::HttpServerOptions options) {
     return server_.emplace(std::move(options));
   }
 
@@ -116,7 +116,7 @@ class HostPages::Impl {
   }
   [[nodiscard]] static Reply refusal_of_group(const Request& request) {
     if (group_of(request) != GroupId{}) return admin::no_group_reply();
-    return readable::error_reply(400, "bad_group", "The group must be a number from 1 on.");
+    return http::error_reply(400, "bad_group", "The group must be a number from 1 on.");
   }
 
   [[nodiscard]] Reply answer_for_group(const Request& request) {
@@ -173,7 +173,7 @@ class HostPages::Impl {
       std::erase_if(backups_, [](const auto& kept) { return !kept.second.pages; });
     }
     // A probe calls this, and it may take long to close a large file.
-    if (!idle.empty()) readable::try_blocking([&idle] { idle.clear(); });
+    if (!idle.empty()) http::try_blocking([&idle] { idle.clear(); });
   }
 
   /// Answers for one of kHostPaths.
@@ -181,11 +181,11 @@ class HostPages::Impl {
     if (request.method != "GET") return admin::no_page_reply(true);
     const auto limit = admin::whole_number(request.parameter("limit", "100"));
     const auto after = admin::whole_number(request.parameter("after", "0"));
-    if (!limit || !after) return readable::error_reply(400, "bad_query", "The limit and after must be whole numbers.");
+    if (!limit || !after) return http::error_reply(400, "bad_query", "The limit and after must be whole numbers.");
     const admin::HostJson json(host_, labels_, options_.url_of);
-    if (request.path == kReplicasPath) return readable::json_reply(200, json.replicas({*after}));
+    if (request.path == kReplicasPath) return http::json_reply(200, json.replicas({*after}));
     return admin::readable_by_pages(
-        readable::json_reply(200, request.path == kSummaryPath ? json.summary({*after}, *limit) : json.overview()));
+        http::json_reply(200, request.path == kSummaryPath ? json.summary({*after}, *limit) : json.overview()));
   }
 
   GroupHost& host_;
@@ -194,25 +194,25 @@ class HostPages::Impl {
   const admin::PlacementPages placement_{host_, labels_, options_};
   admin::SetAsidePages set_aside_{host_, labels_, options_};
   std::mutex mutex_;
-  std::map<GroupId, Kept> backups_;             // guarded by mutex_
-  std::optional<readable::HttpServer> server_;  // of serve(); destroyed first, because it uses the rest
+  std::map<GroupId, Kept> backups_;         // guarded by mutex_
+  std::optional<http::HttpServer> server_;  // of serve(); destroyed first, because it uses the rest
 };
 
 HostPages::HostPages(GroupHost& host, AdminOptions options) : impl_(std::make_unique<Impl>(host, std::move(options))) {}
 HostPages::~HostPages() = default;
 
-readable::HttpReply HostPages::respond(std::string_view method, std::string_view path, std::string_view query,
-                                       std::string_view body, bool is_local) const {
-  auto parameters = readable::parse_query(query);
-  if (!parameters) return readable::error_reply(400, "bad_query", "The query is malformed.");
+http::HttpReply HostPages::respond(std::string_view method, std::string_view path, std::string_view query,
+                                   std::string_view body, bool is_local) const {
+  auto parameters = http::parse_query(query);
+  if (!parameters) return http::error_reply(400, "bad_query", "The query is malformed.");
   return impl_->answer({method == "HEAD" ? "GET" : method, path, *std::move(parameters), body, is_local});
 }
 
-void HostPages::install(readable::HttpServer& server) const {
-  const readable::BlockingHttpHandler handler = [impl = impl_.get()](const readable::HttpRequest& request) {
+void HostPages::install(http::HttpServer& server) const {
+  const http::BlockingHttpHandler handler = [impl = impl_.get()](const http::HttpRequest& request) {
     return impl->answer(request);
   };
-  const auto probe = [impl = impl_.get()](const readable::HttpRequest& request, readable::HttpAnswer done) {
+  const auto probe = [impl = impl_.get()](const http::HttpRequest& request, http::HttpAnswer done) {
     impl->probe(request, std::move(done));
   };
   AdminPages::route_all(server, handler, probe);
@@ -227,10 +227,10 @@ void HostPages::install(readable::HttpServer& server) const {
   for (const auto& page : admin::SetAsidePages::pages) route(page.method, page.path);
 }
 
-Result<std::uint16_t> HostPages::serve(readable::HttpServerOptions options) {
-  readable::HttpServer& server = impl_->open_server(std::move(options));
+Result<std::uint16_t> HostPages::serve(http::HttpServerOptions options) {
+  http::HttpServer& server = impl_->open_server(std::move(options));
   install(server);
-  server.route("GET", "/", [](const readable::HttpRequest&) { return redirect_to_live_view(); });
+  server.route("GET", "/", [](const http::HttpRequest&) { return redirect_to_live_view(); });
   server.allow_read_only("GET", "/");
   if (const auto error = server.start()) return error;
   return server.port();

@@ -29,9 +29,9 @@ std::optional<NodeId> Labels::id(std::string_view text, std::span<const NodeId> 
   for (const auto& [id, card] : names_->cards()) {
     if (card.name == text || names_->display_name(id) == text) return id;
   }
-  const auto is_hashed = [this](NodeId member) { return readable::node_id_of(names_->name(member)) == member; };
+  const auto is_hashed = [this](NodeId member) { return http::node_id_of(names_->name(member)) == member; };
   const bool are_numbered = !members.empty() && std::none_of(members.begin(), members.end(), is_hashed);
-  return is_number && are_numbered ? number : readable::node_id_of(text);
+  return is_number && are_numbered ? number : http::node_id_of(text);
 }
 
 std::string Labels::client_url(std::optional<NodeId> id) const {

@@ -15,7 +15,7 @@ namespace libraft::admin {
 /// program gives no names.
 class Labels {
  public:
-  explicit Labels(const readable::NodeNames* names) : names_(names) {}
+  explicit Labels(const http::NodeNames* names) : names_(names) {}
 
   /// Empty for nullopt.
   [[nodiscard]] std::string text(std::optional<NodeId> id) const;
@@ -29,7 +29,7 @@ class Labels {
   [[nodiscard]] std::string client_url(std::optional<NodeId> id) const;
 
  private:
-  const readable::NodeNames* names_;
+  const http::NodeNames* names_;
 };
 
 }  // namespace libraft::admin

@@ -19,10 +19,10 @@
 namespace libraft::admin {
 namespace {
 
-using readable::error_reply;
-using readable::HttpReply;
-using readable::HttpRequest;
-using readable::json_reply;
+using http::error_reply;
+using http::HttpReply;
+using http::HttpRequest;
+using http::json_reply;
 
 void remove_member(Membership& members, NodeId id) {
   const auto is_it = [id](const Peer& peer) { return peer.id == id; };
@@ -53,7 +53,7 @@ std::string why_refused(const Status& leader, NodeId id) {
 HttpReply MemberChanges::add(const HttpRequest& request) const {
   ChangeRequest asked(labels_, node_.status().configuration);
   asked.read_body(request.body, {"id", "raftUrl", "role", "replaces"});
-  const std::string role = readable::in_lower_case(readable::unwrapped(asked.text("role", "bad_role")));
+  const std::string role = http::in_lower_case(http::unwrapped(asked.text("role", "bad_role")));
   if (!role.empty() && role != "voter" && role != "learner")
     asked.refuse("bad_role", "The role must be voter or learner.");
   const NodeId replaced_id = asked.node(asked.text("replaces", "bad_id")).id;
@@ -80,7 +80,8 @@ HttpReply MemberChanges::add(const HttpRequest& request) const {
   };
   reply = change(take_back, Purpose::rollback);
   if (reply.status / 100 != 2) return reply;
-  return error_reply(409, "too_old", fmt::format("The node is refused: it {}. Upgrade it, and add it again.", reason));
+  return error_reply(409, "too_old",
+                     fmt::format("The node is refused: it {}. Add it again after its upgrade.", reason));
 }
 
 HttpReply MemberChanges::remove(const HttpRequest& request) const {
@@ -93,7 +94,7 @@ HttpReply MemberChanges::remove(const HttpRequest& request) const {
   if (asked.refusal()) return *asked.refusal();
   HttpReply reply = change([&removed](Membership& goal) { remove_member(goal, removed.id); });
   if (removed.is_member || reply.status / 100 != 2) return reply;
-  const std::string message = readable::in_quotes(name->second) + " is no member, so nothing has changed.";
+  const std::string message = http::in_quotes(name->second) + " is no member, so nothing has changed.";
   return json_reply(reply.status, members_json(node_.status(), labels_, options_.url_of, message));
 }
 

@@ -17,11 +17,11 @@ class MemberChanges {
   MemberChanges(RaftNode& node, const Labels& labels, const AdminOptions& options)
       : node_(node), labels_(labels), options_(options) {}
 
-  [[nodiscard]] readable::HttpReply list() const { return members(200); }
-  [[nodiscard]] readable::HttpReply add(const readable::HttpRequest& request) const;
-  [[nodiscard]] readable::HttpReply remove(const readable::HttpRequest& request) const;
-  [[nodiscard]] readable::HttpReply cancel() const;
-  [[nodiscard]] readable::HttpReply transfer(const readable::HttpRequest& request) const;
+  [[nodiscard]] http::HttpReply list() const { return members(200); }
+  [[nodiscard]] http::HttpReply add(const http::HttpRequest& request) const;
+  [[nodiscard]] http::HttpReply remove(const http::HttpRequest& request) const;
+  [[nodiscard]] http::HttpReply cancel() const;
+  [[nodiscard]] http::HttpReply transfer(const http::HttpRequest& request) const;
 
  private:
   using Edit = std::function<void(Membership&)>;
@@ -30,10 +30,10 @@ class MemberChanges {
   enum class Purpose { request, rollback };
 
   /// Applies `edit` to the newest members until the cluster has them, or until the timeout.
-  [[nodiscard]] readable::HttpReply change(const Edit& edit, Purpose purpose = Purpose::request) const;
-  [[nodiscard]] readable::HttpReply replacement_pending(const Status& status) const;
-  [[nodiscard]] readable::HttpReply refusal(std::error_code error) const;
-  [[nodiscard]] readable::HttpReply members(int status_code) const;
+  [[nodiscard]] http::HttpReply change(const Edit& edit, Purpose purpose = Purpose::request) const;
+  [[nodiscard]] http::HttpReply replacement_pending(const Status& status) const;
+  [[nodiscard]] http::HttpReply refusal(std::error_code error) const;
+  [[nodiscard]] http::HttpReply members(int status_code) const;
 
   RaftNode& node_;
   const Labels& labels_;

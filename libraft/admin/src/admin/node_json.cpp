@@ -18,7 +18,7 @@
 namespace libraft::admin {
 namespace {
 
-namespace json = readable::json;
+namespace json = http::json;
 
 /// The URL where this node looks for a member now.
 std::string present_url(const Peer& member, const Status& status, const UrlOf& url_of) {
@@ -225,7 +225,7 @@ void write_replica(json::Writer& out, const Status& status, const Labels& labels
   std::vector<Check> checks = ready_checks(status);
   checks.push_back({"vote", problem_of_vote(status)});
   const auto failed = std::find_if(checks.begin(), checks.end(), [](const Check& one) { return !one.problem.empty(); });
-  if (failed != checks.end()) out.member("problem", readable::printable(failed->name + ": " + failed->problem));
+  if (failed != checks.end()) out.member("problem", http::printable(failed->name + ": " + failed->problem));
   write_peers(out, status, labels, url_of);
 }
 

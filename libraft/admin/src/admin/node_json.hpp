@@ -31,13 +31,13 @@ using UrlOf = std::function<std::string(const Peer&)>;
 [[nodiscard]] std::string verification_json(const Verification& verification, const Labels& labels);
 
 /// Writes the members of an element of /raft/replicas: a part of the status, and why the node is not ready.
-void write_replica(readable::json::Writer& out, const Status& status, const Labels& labels, const UrlOf& url_of);
+void write_replica(http::json::Writer& out, const Status& status, const Labels& labels, const UrlOf& url_of);
 /// Writes the members about the clock and about options that differ, if there is anything to say.
-void write_disagreements(readable::json::Writer& out, std::chrono::seconds clock_error,
+void write_disagreements(http::json::Writer& out, std::chrono::seconds clock_error,
                          const std::vector<OptionDifference>& differences, const Labels& labels);
 /// Returns an id in 16 hexadecimal digits.
 [[nodiscard]] std::string hex_text(std::uint64_t id);
 /// Writes the members `cluster` and, once it is known to be committed, `founder`.
-void write_cluster(readable::json::Writer& out, const Status& status);
+void write_cluster(http::json::Writer& out, const Status& status);
 
 }  // namespace libraft::admin

@@ -46,10 +46,10 @@ void assign_option(std::optional<Duration>& option, std::uint64_t number) {
 /// believe that it has changed something.
 std::string read_option_change(std::string_view body, LiveOptions& change) {
   std::string problem;
-  const auto value = readable::json::parse(body, problem, {.depth_max = 2, .values_max = 64});
+  const auto value = http::json::parse(body, problem, {.depth_max = 2, .values_max = 64});
   if (!value) return "The body is " + problem + ".";
   if (value->object() == nullptr) return "The body is not a JSON object.";
-  for (const readable::json::Member& member : *value->object()) {
+  for (const http::json::Member& member : *value->object()) {
     std::string names;
     bool is_known = false;
     each_named_option(change, [&](std::string_view name, auto& option) {
@@ -58,7 +58,7 @@ std::string read_option_change(std::string_view body, LiveOptions& change) {
       is_known = true;
       assign_option(option, member.value.u64().value_or(0));
     });
-    if (!is_known) return fmt::format("{} is none of the options {}.", readable::in_quotes(member.name), names);
+    if (!is_known) return fmt::format("{} is none of the options {}.", http::in_quotes(member.name), names);
     if (!member.value.u64()) return fmt::format("The field {} is not a whole number.", member.name);
   }
   return {};
@@ -66,7 +66,7 @@ std::string read_option_change(std::string_view body, LiveOptions& change) {
 
 }  // namespace
 
-void write_options(readable::json::Writer& out, const LiveOptions& options) {
+void write_options(http::json::Writer& out, const LiveOptions& options) {
   out.key("options").begin_object();
   each_named_option(options, [&out](std::string_view name, const auto& option) {
     if (option) out.member(name, number_of_option(*option));
@@ -74,22 +74,21 @@ void write_options(readable::json::Writer& out, const LiveOptions& options) {
   out.end_object();
 }
 
-readable::HttpReply options_reply(const LiveOptions& options) {
-  readable::json::Writer out;
+http::HttpReply options_reply(const LiveOptions& options) {
+  http::json::Writer out;
   write_options(out.begin_object().member("ok", true), options);
-  return readable::json_reply(200, out.end_object().take().value_or("{}"));
+  return http::json_reply(200, out.end_object().take().value_or("{}"));
 }
 
-readable::HttpReply change_options(const readable::HttpRequest& request,
-                                   const std::function<std::error_code(const LiveOptions&, std::string*)>& set,
-                                   const std::function<LiveOptions()>& get) {
+http::HttpReply change_options(const http::HttpRequest& request,
+                               const std::function<std::error_code(const LiveOptions&, std::string*)>& set,
+                               const std::function<LiveOptions()>& get) {
   LiveOptions change;
   std::string reason = read_option_change(request.body, change);
-  if (!reason.empty()) return readable::error_reply(400, "bad_json", reason);
+  if (!reason.empty()) return http::error_reply(400, "bad_json", reason);
   const std::error_code error = set(change, &reason);
-  if (error == errc::invalid_options)
-    return readable::error_reply(400, "bad_options", "Nothing was changed: " + reason);
-  return error ? readable::error_reply(error) : options_reply(get());
+  if (error == errc::invalid_options) return http::error_reply(400, "bad_options", "Nothing was changed: " + reason);
+  return error ? http::error_reply(error) : options_reply(get());
 }
 
 }  // namespace libraft::admin

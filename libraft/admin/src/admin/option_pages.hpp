@@ -12,12 +12,12 @@
 namespace libraft::admin {
 
 /// Writes the member "options", with the fields that have a value.
-void write_options(readable::json::Writer& out, const LiveOptions& options);
-[[nodiscard]] readable::HttpReply options_reply(const LiveOptions& options);
+void write_options(http::json::Writer& out, const LiveOptions& options);
+[[nodiscard]] http::HttpReply options_reply(const LiveOptions& options);
 
 /// Passes the change in the body of `request` to `set`. The reply shows what `get` returns then.
-[[nodiscard]] readable::HttpReply change_options(
-    const readable::HttpRequest& request, const std::function<std::error_code(const LiveOptions&, std::string*)>& set,
+[[nodiscard]] http::HttpReply change_options(
+    const http::HttpRequest& request, const std::function<std::error_code(const LiveOptions&, std::string*)>& set,
     const std::function<LiveOptions()>& get);
 
 }  // namespace libraft::admin

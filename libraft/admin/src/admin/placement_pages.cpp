@@ -24,9 +24,9 @@
 namespace libraft::admin {
 namespace {
 
-using readable::error_reply;
-using readable::HttpReply;
-using readable::HttpRequest;
+using http::error_reply;
+using http::HttpReply;
+using http::HttpRequest;
 
 /// A restore and a recovery run only during their call, and each call begins with work of its own.
 constexpr std::chrono::minutes kRestoreTimeout{10};
@@ -73,7 +73,7 @@ const std::array<PlacementPages::Change, 15> PlacementPages::changes{{
 
 HttpReply PlacementPages::answer(const HttpRequest& request) const {
   if (request.path == kStatusPath) {
-    return request.method == "GET" ? readable::json_reply(200, status_json()) : no_page_reply(true);
+    return request.method == "GET" ? http::json_reply(200, status_json()) : no_page_reply(true);
   }
   const auto is_asked = [&request](const Change& change) { return change.path == request.path; };
   // NOLINTNEXTLINE(readability-qualified-auto): the iterator is a pointer only in some standard libraries
@@ -99,7 +99,7 @@ std::string PlacementPages::status_json() const {
     for (const NodeId host : group.voters) ++replicas[host];
     for (const NodeId host : group.learners) ++replicas[host];
   }
-  readable::json::Writer out;
+  http::json::Writer out;
   out.begin_object().key("hosts").begin_array();
   for (const PlacedHost& host : status.hosts) {
     out.begin_object().member("id", labels_.text(host.id)).bytes("raftUrl", options_.url_of({host.id, host.address}));
@@ -110,7 +110,7 @@ std::string PlacementPages::status_json() const {
   out.end_array().member("running", placement::group_list_text(running));
   out.member("waiting", placement::group_list_text(waiting)).member("moving", placement::group_list_text(moving));
   out.member("lastLogIndex", status.log_last.index.value).member("lastLogTerm", status.log_last.term.value);
-  out.member("upgraded", status.is_upgraded).key("voters").begin_array();
+  out.member("upgraded", !status.hosts.empty()).key("voters").begin_array();
   for (const auto& [count, groups] : by_voters)
     out.begin_object().member("count", count).member("groups", placement::group_list_text(groups)).end_object();
   out.end_array();
@@ -132,14 +132,14 @@ HttpReply PlacementPages::carry_out(const Change& change, const HttpRequest& req
   const std::error_code error = (this->*change.run)(request.body.empty() ? "{}" : request.body, call);
   if (call.asked.refusal()) return *call.asked.refusal();
   if (call.reply) return *std::move(call.reply);
-  if (!error) return readable::json_reply(200, R"({"ok":true})");
+  if (!error) return http::json_reply(200, R"({"ok":true})");
   const std::string message = sentence_of(call.reason.empty() ? error.message() : call.reason);
   if (error == errc::timeout) {
-    readable::json::Writer out;
+    http::json::Writer out;
     out.begin_object().member("ok", true).member("waiting", message);
     if (call.has_begun) out.member("begun", true);
     out.end_object();
-    return readable::json_reply(202, out.take().value_or("{}"));
+    return http::json_reply(202, out.take().value_or("{}"));
   }
   if (error == errc::stopped || error == errc::interrupted) return error_reply(503, "unavailable", message);
   if (error == errc::no_majority) return error_reply(503, "no_majority", message);
@@ -248,7 +248,7 @@ std::error_code PlacementPages::restore(std::string_view body, Call& call) const
   if (!place.is_absolute() || path.find('\0') != std::string::npos ||
       !std::filesystem::is_regular_file(place, ignored)) {
     call.asked.refuse("bad_file", fmt::format("{} is not the absolute path of a regular file on host {}.",
-                                              readable::in_quotes(path), labels_.text(host_.id())));
+                                              http::in_quotes(path), labels_.text(host_.id())));
   }
   if (call.asked.refusal()) return {};
   const auto file = open_backup(path);
@@ -269,7 +269,7 @@ std::error_code PlacementPages::plan_recovery(std::string_view body, Call& call)
   RecoveryOptions options = read_recovery_options(body, call.asked);
   if (call.asked.refusal()) return {};
   const auto plan = placement_.plan_recovery(std::move(options), &call.reason);
-  if (plan) call.reply = readable::json_reply(200, plan_json(*plan, labels_));
+  if (plan) call.reply = http::json_reply(200, plan_json(*plan, labels_));
   return plan.error();
 }
 
@@ -278,7 +278,7 @@ std::error_code PlacementPages::apply_recovery(std::string_view body, Call& call
   if (call.asked.refusal()) return {};
   call.options.timeout = std::max<Duration>(call.options.timeout, kRecoveryTimeout + plan.options.timeout);
   const auto done = placement_.recover(plan, call.options, &call.reason);
-  if (done) call.reply = readable::json_reply(200, plan_json(*done, labels_));
+  if (done) call.reply = http::json_reply(200, plan_json(*done, labels_));
   if (done.error() == errc::cancelled) {
     call.reply = error_reply(409, "plan_outdated", "The plan is out of date. " + sentence_of(call.reason));
   }
@@ -289,7 +289,7 @@ std::error_code PlacementPages::give_way(std::string_view body, Call& call) cons
   constexpr std::size_t kIdDigits = 16;
   call.asked.read_body(body, {"placement"});
   const std::string typed = call.asked.text("placement", "bad_placement");
-  const std::string_view id = readable::unwrapped(typed);
+  const std::string_view id = http::unwrapped(typed);
   Incarnation other;
   // A part of an id would set the data aside for a cluster that does not exist.
   if (id.size() != kIdDigits ||

@@ -24,8 +24,8 @@ class PlacementPages {
     ChangeRequest asked;
     PlacementOptions options;
     std::string reason = {};
-    std::optional<readable::HttpReply> reply = {};  ///< replaces the usual one
-    bool has_begun = false;                         ///< the placement shows the operation, so a repeat only has to wait
+    std::optional<http::HttpReply> reply = {};  ///< replaces the usual one
+    bool has_begun = false;                     ///< the placement shows the operation, so a repeat only has to wait
     bool names_unknown_host = false;
   };
   struct Change {
@@ -40,11 +40,11 @@ class PlacementPages {
       : placement_(host.placement()), host_(host), labels_(labels), options_(options) {}
 
   /// Answers for kStatusPath and the paths below it.
-  [[nodiscard]] readable::HttpReply answer(const readable::HttpRequest& request) const;
+  [[nodiscard]] http::HttpReply answer(const http::HttpRequest& request) const;
 
  private:
   [[nodiscard]] std::string status_json() const;
-  [[nodiscard]] readable::HttpReply carry_out(const Change& change, const readable::HttpRequest& request) const;
+  [[nodiscard]] http::HttpReply carry_out(const Change& change, const http::HttpRequest& request) const;
 
   std::error_code create(std::string_view body, Call& call) const;
   std::error_code erase(std::string_view body, Call& call) const;

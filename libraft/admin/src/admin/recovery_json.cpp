@@ -18,12 +18,12 @@
 namespace libraft::admin {
 namespace {
 
-using readable::json::Value;
+using http::json::Value;
 
 /// A request keeps a thread of the server for this long.
 constexpr std::uint64_t kPlanTimeoutMsMax = 3'600'000;
 
-void write_recoveries(readable::json::Writer& out, const RecoveryPlan& plan, const Labels& labels) {
+void write_recoveries(http::json::Writer& out, const RecoveryPlan& plan, const Labels& labels) {
   std::vector<std::pair<const GroupRecovery*, std::vector<GroupId>>> merged;  // in the order of their first groups
   std::map<std::pair<NodeId, std::string_view>, std::size_t> positions;
   for (const GroupRecovery& each : plan.groups) {
@@ -46,8 +46,8 @@ void write_recoveries(readable::json::Writer& out, const RecoveryPlan& plan, con
   out.end_array();
 }
 
-const readable::json::Array& array_in(const Value& object, std::string_view field, ChangeRequest& asked) {
-  static const readable::json::Array kEmpty;
+const http::json::Array& array_in(const Value& object, std::string_view field, ChangeRequest& asked) {
+  static const http::json::Array kEmpty;
   const Value* const value = object.find(field);
   if (value == nullptr || value->is_null()) return kEmpty;
   if (value->array() != nullptr) return *value->array();
@@ -97,7 +97,7 @@ void read_recovery(const Value& element, ChangeRequest& asked, std::vector<Group
 }  // namespace
 
 std::string plan_json(const RecoveryPlan& plan, const Labels& labels) {
-  readable::json::Writer out;
+  http::json::Writer out;
   const auto write_hosts = [&](const char* field, const std::vector<NodeId>& hosts) {
     out.key(field).begin_array();
     for (const NodeId host : hosts) out.string(labels.text(host));
@@ -114,13 +114,13 @@ std::string plan_json(const RecoveryPlan& plan, const Labels& labels) {
 }
 
 RecoveryOptions read_recovery_options(std::string_view body, ChangeRequest& asked) {
-  asked.read_body(body, {"groups", "alive", "timeoutMs"}, readable::json::ReadLimits());
+  asked.read_body(body, {"groups", "alive", "timeoutMs"}, http::json::ReadLimits());
   return recovery_options_in(asked.body(), asked);
 }
 
 RecoveryPlan read_plan(std::string_view body, ChangeRequest& asked) {
   asked.read_body(body, {"ok", "answering", "lost", "recoveries", "groups", "alive", "timeoutMs"},
-                  readable::json::ReadLimits());
+                  http::json::ReadLimits());
   for (const char* const field : {"answering", "lost", "recoveries", "groups"}) {
     if (asked.has(field)) continue;
     asked.refuse("bad_plan", fmt::format("The field {} is missing. Send the answer of plan-recovery.", field));

@@ -11,8 +11,8 @@
 
 namespace libraft::admin {
 
-using readable::HttpReply;
-using readable::HttpRequest;
+using http::HttpReply;
+using http::HttpRequest;
 
 namespace {
 
@@ -20,7 +20,7 @@ namespace {
 std::string with_port_plus(std::int64_t offset, std::string_view place) {
   if (offset == 0) return std::string(place);
   std::string why;
-  std::optional<readable::NodeUrl> url = readable::parse_node_url("http://" + std::string(place), why);
+  std::optional<http::NodeUrl> url = http::parse_node_url("http://" + std::string(place), why);
   if (!url || url->port + offset < 1 || url->port + offset > UINT16_MAX) return {};
   url->port = static_cast<std::uint16_t>(url->port + offset);
   return url->authority();
@@ -29,7 +29,7 @@ std::string with_port_plus(std::int64_t offset, std::string_view place) {
 }  // namespace
 
 HttpReply text_reply(int status, std::string text) {
-  HttpReply reply = readable::json_reply(status, std::move(text));
+  HttpReply reply = http::json_reply(status, std::move(text));
   reply.content_type = "text/plain; charset=utf-8";
   return reply;
 }
@@ -53,7 +53,7 @@ HttpReply health_reply(std::string_view name, const std::vector<Check>& checks, 
   const bool is_fine = all_pass(checks);
   for (const Check& check : checks) {
     lines += check.problem.empty() ? "[+]" + check.name + " ok\n"
-                                   : "[-]" + check.name + " failed: " + readable::printable(check.problem) + "\n";
+                                   : "[-]" + check.name + " failed: " + http::printable(check.problem) + "\n";
   }
   if (is_fine && !is_verbose) return text_reply(200, "ok\n");
   return text_reply(is_fine ? 200 : 503, lines + std::string(name) + " check " + (is_fine ? "passed\n" : "failed\n"));
@@ -74,12 +74,12 @@ HttpReply metrics_reply(std::string text) {
 }
 
 HttpReply no_page_reply(bool is_path) {
-  return is_path ? readable::error_reply(405, "method_not_allowed", "This endpoint does not support this method.")
-                 : readable::error_reply(404, "not_found", "This endpoint does not exist.");
+  return is_path ? http::error_reply(405, "method_not_allowed", "This endpoint does not support this method.")
+                 : http::error_reply(404, "not_found", "This endpoint does not exist.");
 }
 
 HttpReply no_group_reply() {
-  return readable::error_reply(404, "no_group", "This node is not a member of this group.");
+  return http::error_reply(404, "no_group", "This node is not a member of this group.");
 }
 
 bool may_change(const AdminOptions& options, const HttpRequest& request) {
@@ -88,16 +88,16 @@ bool may_change(const AdminOptions& options, const HttpRequest& request) {
 }
 
 HttpReply refusal_of_change(const AdminOptions& options, const HttpRequest& request) {
-  if (request.client.is_read_only) return readable::refuse_read_only();
+  if (request.client.is_read_only) return http::refuse_read_only();
   return options.changes == AdminChanges::nobody
-             ? readable::error_reply(403, "read_only", "These admin endpoints do not change the cluster.")
-             : readable::error_reply(403, "not_local", "Changes are accepted only from the machine of this node.");
+             ? http::error_reply(403, "read_only", "These admin endpoints do not change the cluster.")
+             : http::error_reply(403, "not_local", "Changes are accepted only from the machine of this node.");
 }
 
 std::string sentence_of(std::string phrase) {
   if (!phrase.empty() && phrase[0] >= 'a' && phrase[0] <= 'z') phrase[0] = static_cast<char>(phrase[0] - 'a' + 'A');
   if (!phrase.empty() && !phrase.ends_with('.')) phrase += '.';
-  return readable::printable(phrase);
+  return http::printable(phrase);
 }
 
 std::optional<std::uint64_t> whole_number(std::string_view text) {

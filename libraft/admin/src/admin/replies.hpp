@@ -14,26 +14,25 @@
 
 namespace libraft::admin {
 
-[[nodiscard]] readable::HttpReply text_reply(int status, std::string text);
+[[nodiscard]] http::HttpReply text_reply(int status, std::string text);
 /// The page may run its own script and style, and load nothing but data.
-[[nodiscard]] readable::HttpReply html_reply(std::string page);
+[[nodiscard]] http::HttpReply html_reply(std::string page);
 [[nodiscard]] std::string_view host_view_page();
 /// Lets pages that come from other servers read the reply, because the live view asks all nodes.
-[[nodiscard]] readable::HttpReply readable_by_pages(readable::HttpReply reply);
+[[nodiscard]] http::HttpReply readable_by_pages(http::HttpReply reply);
 /// Looks like the answers of Kubernetes, because people and tools know them.
-[[nodiscard]] readable::HttpReply health_reply(std::string_view name, const std::vector<Check>& checks,
-                                               bool is_verbose);
-[[nodiscard]] bool is_verbose(const readable::HttpRequest& request);
+[[nodiscard]] http::HttpReply health_reply(std::string_view name, const std::vector<Check>& checks, bool is_verbose);
+[[nodiscard]] bool is_verbose(const http::HttpRequest& request);
 /// True for the pages that an orchestrator or a monitor asks. They must answer under any load.
 [[nodiscard]] bool is_probe(std::string_view path);
-[[nodiscard]] readable::HttpReply metrics_reply(std::string text);
+[[nodiscard]] http::HttpReply metrics_reply(std::string text);
 /// `is_path` says that the path exists for another method.
-[[nodiscard]] readable::HttpReply no_page_reply(bool is_path);
-[[nodiscard]] readable::HttpReply no_group_reply();
+[[nodiscard]] http::HttpReply no_page_reply(bool is_path);
+[[nodiscard]] http::HttpReply no_group_reply();
 
-[[nodiscard]] bool may_change(const AdminOptions& options, const readable::HttpRequest& request);
+[[nodiscard]] bool may_change(const AdminOptions& options, const http::HttpRequest& request);
 /// Says why may_change() is false.
-[[nodiscard]] readable::HttpReply refusal_of_change(const AdminOptions& options, const readable::HttpRequest& request);
+[[nodiscard]] http::HttpReply refusal_of_change(const AdminOptions& options, const http::HttpRequest& request);
 
 /// Turns a reason that the library gives into a printable sentence.
 [[nodiscard]] std::string sentence_of(std::string phrase);

@@ -18,9 +18,9 @@
 
 namespace libraft::admin {
 
-using readable::error_reply;
-using readable::HttpReply;
-using readable::HttpRequest;
+using http::error_reply;
+using http::HttpReply;
+using http::HttpRequest;
 
 const std::array<SetAsidePages::Page, 5> SetAsidePages::pages{{
     {"GET", kListPath, &SetAsidePages::list, false},
@@ -53,7 +53,7 @@ HttpReply SetAsidePages::answer_if_understood(const Page& page, const HttpReques
 HttpReply SetAsidePages::list(const HttpRequest& request) {
   const auto offset = whole_number(request.parameter("offset", "0"));
   if (!offset) return error_reply(400, "bad_query", "The offset must be a whole number.");
-  return readable::json_reply(200, HostJson(host_, labels_, options_.url_of).set_aside(*offset));
+  return http::json_reply(200, HostJson(host_, labels_, options_.url_of).set_aside(*offset));
 }
 
 HttpReply SetAsidePages::begin_backup(const HttpRequest& request) {
@@ -74,7 +74,7 @@ HttpReply SetAsidePages::discard(const HttpRequest& request) {
   const std::error_code error =
       force == "true" ? host_.force_discard_set_aside(id, &reason) : host_.discard_set_aside(id, &reason);
   if (error) return failure_of(id, error, std::move(reason));
-  return readable::json_reply(200, R"({"ok":true})");
+  return http::json_reply(200, R"({"ok":true})");
 }
 
 HttpReply SetAsidePages::failure_of(std::string_view id, std::error_code error, std::string reason) const {
@@ -87,7 +87,7 @@ HttpReply SetAsidePages::failure_of(std::string_view id, std::error_code error, 
   }
   return error_reply(
       404, "no_replica",
-      fmt::format("Host {} has set no replica {} aside.", labels_.text(host_.id()), readable::in_quotes(id)));
+      fmt::format("Host {} has set no replica {} aside.", labels_.text(host_.id()), http::in_quotes(id)));
 }
 
 }  // namespace libraft::admin

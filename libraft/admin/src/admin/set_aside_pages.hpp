@@ -20,7 +20,7 @@ class SetAsidePages {
   struct Page {
     const char* method;
     std::string_view path;
-    readable::HttpReply (SetAsidePages::*answer)(const readable::HttpRequest& request);
+    http::HttpReply (SetAsidePages::*answer)(const http::HttpRequest& request);
     bool is_audited;              ///< the request that begins a backup stands for its pieces
     const char* parameters = "";  ///< of the query; a GET may have any
   };
@@ -31,17 +31,17 @@ class SetAsidePages {
       : host_(host), labels_(labels), options_(options) {}
 
   /// Answers for kListPath and the paths below it.
-  [[nodiscard]] readable::HttpReply answer(const readable::HttpRequest& request);
+  [[nodiscard]] http::HttpReply answer(const http::HttpRequest& request);
   void end_idle_backups() { downloads_.end_idle(); }
 
  private:
-  readable::HttpReply answer_if_understood(const Page& page, const readable::HttpRequest& request);
-  readable::HttpReply list(const readable::HttpRequest& request);
-  readable::HttpReply begin_backup(const readable::HttpRequest& request);
-  readable::HttpReply backup_piece(const readable::HttpRequest& request) { return downloads_.piece(request); }
-  readable::HttpReply end_backup(const readable::HttpRequest& request) { return downloads_.end(request); }
-  readable::HttpReply discard(const readable::HttpRequest& request);
-  [[nodiscard]] readable::HttpReply failure_of(std::string_view id, std::error_code error, std::string reason) const;
+  http::HttpReply answer_if_understood(const Page& page, const http::HttpRequest& request);
+  http::HttpReply list(const http::HttpRequest& request);
+  http::HttpReply begin_backup(const http::HttpRequest& request);
+  http::HttpReply backup_piece(const http::HttpRequest& request) { return downloads_.piece(request); }
+  http::HttpReply end_backup(const http::HttpRequest& request) { return downloads_.end(request); }
+  http::HttpReply discard(const http::HttpRequest& request);
+  [[nodiscard]] http::HttpReply failure_of(std::string_view id, std::error_code error, std::string reason) const;
 
   GroupHost& host_;
   const Labels& labels_;

@@ -33,7 +33,7 @@ enum class AdminChanges {
 struct AdminOptions {
   /// The names and client URLs of the nodes, which the pages then show. Without them, the pages show the ids as
   /// numbers.
-  std::shared_ptr<readable::NodeNames> names = nullptr;
+  std::shared_ptr<http::NodeNames> names = nullptr;
   AdminChanges changes = AdminChanges::nobody;  ///< who may change the cluster
   std::chrono::milliseconds timeout{3000};      ///< the longest time for a change
   /// Returns the URL of the pages of a member. By default, it is "http://" and the address of the member, with
@@ -58,7 +58,7 @@ struct AdminOptions {
 /// ```cpp
 /// libraft::AdminPages pages(node);
 /// // In a handler of your server:
-/// const libraft::readable::HttpReply reply = pages.respond(method, path, query, body);
+/// const libraft::http::HttpReply reply = pages.respond(method, path, query, body);
 /// ```
 ///
 /// | page | shows |
@@ -96,23 +96,23 @@ class LIBRAFT_EXPORT AdminPages {
 
   /// Answers a request. `query` is the part behind the question mark. Set `is_local` if the client runs on this
   /// machine; only AdminChanges::local_only needs it.
-  [[nodiscard]] readable::HttpReply respond(std::string_view method, std::string_view path, std::string_view query = {},
-                                            std::string_view body = {}, bool is_local = false) const;
+  [[nodiscard]] http::HttpReply respond(std::string_view method, std::string_view path, std::string_view query = {},
+                                        std::string_view body = {}, bool is_local = false) const;
   /// Adds the pages to `server`, which must stop before the pages are destroyed. `/livez`, `/readyz` and `/metrics`
   /// need no thread there, and have priority (HttpServer::route_with_priority).
-  void install(readable::HttpServer& server) const;
+  void install(http::HttpServer& server) const;
   /// Serves the pages on a port of their own until they are destroyed. Returns this port, or the error of the system,
   /// for example std::errc::address_in_use. Call it once.
-  [[nodiscard]] Result<std::uint16_t> serve(readable::HttpServerOptions options);
+  [[nodiscard]] Result<std::uint16_t> serve(http::HttpServerOptions options);
 
  private:
   friend class HostPages;
 
-  [[nodiscard]] readable::HttpReply answer(const readable::HttpRequest& request) const;
+  [[nodiscard]] http::HttpReply answer(const http::HttpRequest& request) const;
   /// Answers `/livez`, `/readyz` or `/metrics` without blocking.
-  void probe(const readable::HttpRequest& request, readable::HttpAnswer done) const;
-  static void route_all(readable::HttpServer& server, const readable::BlockingHttpHandler& handler,
-                        const readable::HttpHandler& probe_handler);
+  void probe(const http::HttpRequest& request, http::HttpAnswer done) const;
+  static void route_all(http::HttpServer& server, const http::BlockingHttpHandler& handler,
+                        const http::HttpHandler& probe_handler);
 
   class Impl;
   std::unique_ptr<Impl> impl_;
@@ -122,7 +122,7 @@ class LIBRAFT_EXPORT AdminPages {
 /// server, which must redirect this request to a node.
 [[nodiscard]] LIBRAFT_EXPORT std::string_view live_view_page();
 /// Returns a reply for the path `/` that leads to `/ui`. AdminPages::serve() uses it; install() leaves `/` to you.
-[[nodiscard]] LIBRAFT_EXPORT readable::HttpReply redirect_to_live_view();
+[[nodiscard]] LIBRAFT_EXPORT http::HttpReply redirect_to_live_view();
 /// Returns the name of a role as the pages show it. Unlike to_string(), it calls a pre-candidate "candidate" too.
 [[nodiscard]] LIBRAFT_EXPORT std::string_view role_word(Role role);
 

@@ -45,12 +45,12 @@ class LIBRAFT_EXPORT HostPages {
   HostPages& operator=(const HostPages&) = delete;
 
   /// Answers a request, as AdminPages::respond does.
-  [[nodiscard]] readable::HttpReply respond(std::string_view method, std::string_view path, std::string_view query = {},
-                                            std::string_view body = {}, bool is_local = false) const;
+  [[nodiscard]] http::HttpReply respond(std::string_view method, std::string_view path, std::string_view query = {},
+                                        std::string_view body = {}, bool is_local = false) const;
   /// Adds the pages to `server`, which must stop before the pages are destroyed.
-  void install(readable::HttpServer& server) const;
+  void install(http::HttpServer& server) const;
   /// Serves the pages on a port of their own, as AdminPages::serve does.
-  [[nodiscard]] Result<std::uint16_t> serve(readable::HttpServerOptions options);
+  [[nodiscard]] Result<std::uint16_t> serve(http::HttpServerOptions options);
 
  private:
   class Impl;
