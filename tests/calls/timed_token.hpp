@@ -43,15 +43,15 @@ template <class Value>
 struct asio::async_result<libraft::test::calls::Timed, void(std::error_code, Value)> {
   using return_type = void;
 
-  template <class Initiation, class Begin>
-  static void initiate(Initiation initiation, const libraft::test::calls::Timed& token, Begin begin) {
+  template <class Initiation, class... Begin>
+  static void initiate(Initiation initiation, const libraft::test::calls::Timed& token, Begin... begin) {
     const asio::any_io_executor executor = initiation.get_executor();
     asio::use_service<libraft::test::calls::ContextWitness>(asio::query(executor, asio::execution::context)).is_gone =
         token.is_context_gone;
     const auto at_home = [&token](auto function) { return asio::bind_executor(token.home, std::move(function)); };
     const auto anywhere = [](auto function) { return function; };
-    token.home ? start(std::move(initiation), token.handler, std::move(begin), at_home)
-               : start(std::move(initiation), token.handler, std::move(begin), anywhere);
+    token.home ? start(std::move(initiation), token.handler, std::move(begin)..., at_home)
+               : start(std::move(initiation), token.handler, std::move(begin)..., anywhere);
   }
 
  private:
