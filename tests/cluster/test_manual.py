@@ -5,7 +5,6 @@ import re
 import pytest
 
 from harness import PROJECT_ROOT, documents
-from harness.releases import CLUSTER_VERSIONS
 
 pytestmark = pytest.mark.label("docs")
 
@@ -123,31 +122,29 @@ def test_a_default_in_parentheses_is_that_of_the_header_and_holds_on_hosts_unles
 
 
 def test_the_tables_of_cluster_versions_are_those_of_the_code():
-    constants = {name: int(value) for name, value in
-                 re.findall(r"k(\w+)ClusterVersion = (\d+);", source("libraft/include/libraft/versions.hpp"))}
-    base, newest = constants.pop("Base"), constants.pop("Newest")
-    table = {int(version): cells for version, *cells in rows("operating/upgrading.md", "version", "release", "adds")}
-    assert list(table) == list(range(base, newest + 1))
+    header = source("libraft/include/libraft/versions.hpp")
+    unset, floor, newest = (int(re.search(rf"k{name}ClusterVersion = (\d+);", header)[1])
+                            for name in ("Unset", "Oldest", "Newest"))
+    old, *served = rows("operating/upgrading.md", "version", "release", "meaning")
+    assert old[0] == f"{unset} to {floor - 1}"
+    assert [int(version) for version, *_ in served] == list(range(floor, newest + 1))
+    assert served[0][1] == re.search(r"(?m)^release=(.*)", source("scripts/old-release.sh"))[1]
 
-    words = {"Notes": "auxiliary RPCs", "Sessions": "sessions and forwarding", "Comparisons": "comparisons",
-             "AlignedWrites": "power failure", "Joiners": "cancelled change", "Attributes": "priorities",
-             "Order": "ordered clients", "CommandTime": "time of commands", "Release": "release of sessions"}
-    assert {name: [version for version, (_, adds) in table.items() if text in adds] for name, text in words.items()
-            } == {name: [version] for name, version in constants.items()}
+    formats = rows("internals/formats.md", "format", "from release", "cluster version")
+    assert [int(number) for number, *_ in formats] == list(range(1, len(formats) + 1))
+    first_releases = {int(version): release for _, release, version, _ in reversed(formats) if version}
+    assert sorted(first_releases) == list(range(unset, newest + 1))
+    assert all(first_releases[int(version)] == release for version, release, _ in served)
 
-    def parts(release):
-        return [int(part) for part in release.split(".")]
-
-    def versions_of(release):
-        """A cell is "0.5.0", "0.6.0 to 0.10.0" or "0.13.0 and later"."""
-        ends = {version: re.findall(r"[\d.]+", cell.replace("later", "999")) for version, (cell, _) in table.items()}
-        return [version for version, each in ends.items() if parts(each[0]) <= parts(release) <= parts(each[-1])]
-
-    this_release = re.search(r"project\(libraft VERSION (\S+)", source("CMakeLists.txt"))[1]
-    for release, version in (CLUSTER_VERSIONS | {this_release: newest}).items():
-        assert versions_of(release) == [version], release
-    assert {int(row[0]) for row in rows("reference/old_releases.md", "below version")} == set(table) - {base}
     assert set(re.findall(r'lusterVersion":(\d+)', documents.read("reference/admin_endpoints.md"))) == {str(newest)}
+
+
+def test_the_changelog_has_this_release_and_the_commit_of_the_previous_one():
+    this_release = re.search(r"project\(libraft VERSION ([\d.]+)", source("CMakeLists.txt"))[1]
+    previous = dict(re.findall(r"(?m)^(release|commit)=(.*)", source("scripts/old-release.sh")))
+    changelog = source("CHANGELOG.md")
+    assert re.search(r"[Vv]ersion (\d+\.\d+\.\d+)", changelog)[1] == this_release
+    assert f"Version {previous['release']} is commit {previous['commit'][:8]}." in changelog
 
 
 def test_the_alerts_have_the_delay_and_the_advice_of_the_manual():
