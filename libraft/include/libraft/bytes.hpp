@@ -127,10 +127,11 @@ class TextOrBytes {
       text_ = implicitly<std::string_view>(std::forward<Source>(source));
     }
   }
-  /// Copies `{data, size}` or `{first, last}`, as `std::string` does.
-  template <class First, class Second>
-  requires std::constructible_from<std::string, First, Second> TextOrBytes(First&& first, Second&& second)
-      : text_(std::forward<First>(first), std::forward<Second>(second)) {}
+  /// Copies `size` characters.
+  TextOrBytes(const char* data, std::size_t size) : text_(data, size) {}
+  /// Copies the characters from `first` up to `last`.
+  template <std::input_iterator Iterator>
+  TextOrBytes(Iterator first, Iterator last) : text_(first, last) {}
   /// Copies `characters`.
   TextOrBytes(std::initializer_list<char> characters) : text_(characters) {}
   // NOLINTEND(google-explicit-constructor)
