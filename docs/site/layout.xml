@@ -15,7 +15,7 @@
         <tab type="user" url="@ref sessions" title="Exactly-once writes"/>
         <tab type="user" url="@ref ordering" title="Commands in order"/>
         <tab type="user" url="@ref reads" title="Reads of bounded age"/>
-        <tab type="user" url="@ref feed" title="The feed of commands"/>
+        <tab type="user" url="@ref feed" title="The change feed"/>
         <tab type="user" url="@ref time" title="The time of a command"/>
       </tab>
       <tab type="usergroup" title="Members and leaders">
@@ -36,7 +36,7 @@
       <tab type="usergroup" title="Hosts (Multi-Raft)">
         <tab type="user" url="@ref placement" title="A cluster of hosts"/>
         <tab type="user" url="@ref groups" title="The resources of a host"/>
-        <tab type="user" url="@ref recovery" title="Recovery of hosts"/>
+        <tab type="user" url="@ref recovery" title="Disaster recovery of hosts"/>
         <tab type="user" url="@ref shared_log" title="The shared log"/>
         <tab type="user" url="@ref quiescence" title="Sleeping groups"/>
       </tab>
@@ -67,8 +67,8 @@
       <tab type="user" url="@ref admin_endpoints" title="Admin endpoints"/>
       <tab type="user" url="@ref rare_failures" title="Rare failures"/>
       <tab type="user" url="@ref kvserver_details" title="Details of the kvserver"/>
-      <tab type="user" url="@ref old_releases" title="Old releases"/>
-      <tab type="user" url="@ref packages" title="Building, platforms and compatibility"/>
+      <tab type="user" url="@ref packages" title="Building and platforms"/>
+      <tab type="user" url="@ref compatibility" title="Compatibility"/>
       <tab type="user" url="@ref comparison" title="Comparison"/>
       <tab type="user" url="@ref glossary" title="Glossary"/>
       <tab type="user" url="@ref changelog" title="Changelog"/>

@@ -43,6 +43,7 @@ target_sources(raft_bench PRIVATE raft_bench/cluster.cpp raft_bench/counting_fil
   raft_bench/link.cpp raft_bench/load.cpp raft_bench/members.cpp raft_bench/operations.cpp raft_bench/processes.cpp
   raft_bench/sized_state.cpp raft_bench/transfer.cpp raft_bench/groups.cpp raft_bench/hosts.cpp
   raft_bench/allocations.cpp raft_bench/bare_loop.cpp)
+target_include_directories(raft_bench PRIVATE ${PROJECT_SOURCE_DIR}/libraft/src)
 libraft_has_small_numbers(raft_bench)
 target_compile_options(raft_bench PRIVATE $<$<CONFIG:Release>:-O3>)
 if(LIBRAFT_SANITIZE)
