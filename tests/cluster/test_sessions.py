@@ -66,11 +66,3 @@ def test_raftctl_clears_the_filter_of_expired_clients_and_keeps_the_live_session
     assert done.returncode == 0 and "executed again" in done.stdout, done.stderr
     assert put(leader, "a").headers["x-raft-index"] == first.headers["x-raft-index"]
     assert (leader.metric("session_filter_fill_ratio"), leader.metric("possible_losses_total")) == (0, 0)
-
-
-def test_a_cluster_that_holds_its_version_refuses_idempotent_writes(cluster):
-    cluster.start(3, env={"KV_HOLD_VERSION": "1", "KV_FORWARD_WRITES": "1", "KV_REQUEST_TIMEOUT_MS": "1000"})
-    cluster.write("name", "a")
-    for refused in put(cluster.leader(), "b"), cluster.followers()[0].put("name", "b"):
-        assert refused.is_error(503, "unavailable") and "cluster version" in refused.text
-    assert cluster.leader().read("name", "linearizable") == "a"

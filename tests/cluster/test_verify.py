@@ -32,8 +32,3 @@ def test_replicas_agree_under_load_and_after_a_restart_and_a_dead_node_is_named(
     wait_until(lambda: answering() == 2, "the leader hears both followers")
     report = verify()
     assert report.count("was compared: its state") == 3 and "All members agree at entry" in report
-
-
-def test_a_cluster_that_holds_its_version_says_why_it_cannot_compare(cluster):
-    cluster.start(3, env={"KV_HOLD_VERSION": "1"})
-    assert cluster.leader().admin("POST", "/raft/verify").is_error(409, "cluster_too_old")

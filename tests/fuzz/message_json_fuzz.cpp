@@ -13,7 +13,7 @@ namespace {
 
 using namespace libraft::readable;
 using libraft::fuzz::require;
-using Outcome = std::variant<WireMessage, MessageRefused>;
+using Outcome = std::expected<WireMessage, MessageRefused>;
 
 const NodeNames& names() {
   static NodeNames all;
@@ -51,17 +51,17 @@ Outcome read(std::size_t place, std::string_view body) {
 
 void check(std::size_t place, std::string_view body) {
   const Outcome first = read(place, body);
-  if (const auto* const refused = std::get_if<MessageRefused>(&first)) {
-    require(!refused->word.empty() && !refused->sentence.empty(), "a refusal says why");
-    require(json::is_valid_utf8(refused->sentence), "a refusal is text");
+  if (!first) {
+    require(!first.error().word.empty() && !first.error().sentence.empty(), "a refusal says why");
+    require(json::is_valid_utf8(first.error().sentence), "a refusal is text");
     return;
   }
-  const auto& wire = std::get<WireMessage>(first);
+  const auto& wire = *first;
   const auto written = write_message(wire, names());
   require(written.has_value(), "what was read can be written");
   const Outcome second = read(place, *written);
-  require(std::holds_alternative<WireMessage>(second), "what was written can be read");
-  require(std::get<WireMessage>(second) == wire, "a message that is written and read is the same");
+  require(second.has_value(), "what was written can be read");
+  require(*second == wire, "a message that is written and read is the same");
 }
 
 }  // namespace

@@ -30,7 +30,7 @@ struct Requesting {
       for (const Peer& peer : *group) {
         const CoreNode& node = cluster.node(peer.id.value);
         if (!node.core) continue;
-        CHECK(node.core->configuration().value == expected);
+        CHECK(members_in(node.core->configuration().value) == expected);
         CHECK(node.core->status().commit >= node.core->configuration().at.index);
       }
     }

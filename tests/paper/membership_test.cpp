@@ -45,8 +45,8 @@ struct Changing {
     REQUIRE(leader.core->configuration().value.outgoing_voters == peers({1, 2, 3}));
     cluster.holds = [](const Message&) { return false; };
   }
-  [[nodiscard]] const Configuration& configuration(std::uint64_t id) {
-    return cluster.node(id).core->configuration().value;
+  [[nodiscard]] Configuration configuration(std::uint64_t id) {
+    return members_in(cluster.node(id).core->configuration().value);
   }
 
   CoreCluster cluster;
@@ -100,7 +100,7 @@ TEST_CASE("a change of learners or addresses takes no joint configuration") {
   REQUIRE(all.size() == 3);
   CHECK(all.back() == Configuration{goal.voters, {}, goal.learners, {}, {}});
   CHECK(std::all_of(all.begin(), all.end(), [](const Configuration& each) { return each.outgoing_voters.empty(); }));
-  CHECK(test.cluster.node(4).core->configuration().value == all.back());
+  CHECK(members_in(test.cluster.node(4).core->configuration().value) == all.back());
 }
 
 TEST_CASE("a joint configuration is committed by a majority of the old and a majority of the new voters (§4.3)") {
@@ -351,7 +351,7 @@ TEST_CASE("a node whose removal is not committed may still lead, because the clu
   (void)campaign(cluster, removed);
   CHECK(has_led);
   CHECK(cluster.leader() == &cluster.node(2));
-  CHECK(cluster.node(2).core->configuration().value == Configuration{peers({2}), {}, {}, {}, {}});
+  CHECK(members_in(cluster.node(2).core->configuration().value) == Configuration{peers({2}), {}, {}, {}, {}});
 }
 
 TEST_CASE("a removed node learns of it when it asks for votes, and disturbs nobody (§4.2.3)") {

@@ -93,7 +93,7 @@ TEST_CASE("a follower refuses entries if it does not have the one before them (Â
   reborn(cluster, 1, {1, 1}, 2);
   CoreNode& node = cluster.node(1);
   const auto gap = answer_to(cluster, node, {{2}, {{5}, {2}}, Entries(std::vector{entry(6, 2)}), {}, 0});
-  CHECK(gap == AppendEntriesReply{{2}, false, {}, {5}, {{2}, {1}}, 0});
+  CHECK(gap == announced({{2}, false, {}, {5}, {{2}, {1}}, 0}));
   const auto wrong_term = answer_to(cluster, node, {{2}, {{2}, {2}}, Entries(std::vector{entry(3, 2)}), {}, 0});
   CHECK_FALSE(wrong_term.accepted);
   CHECK(terms_of(node) == std::vector<std::uint64_t>{1, 1});

@@ -151,7 +151,7 @@ MessageBody read_body(FieldReader& reader, std::string_view kind, Term term, con
                             0};
     body.hint = reader.log_id("hint");
     body.read_sequence = reader.number("read");
-    return body;
+    return announced(body);
   }
   if (kind == "InstallSnapshot") return read_snapshot(reader, term, configuration);
   if (kind == "InstallSnapshotReply") {

@@ -1,5 +1,6 @@
 #include "support/core_cluster.hpp"
 
+#include "core/announcement.hpp"
 #include "core/input.hpp"
 #include "core/state.hpp"
 
@@ -33,7 +34,7 @@ CoreCluster::CoreCluster(std::size_t voters, const base::CoreSettings& options, 
     : options_(options), seed_(seed) {
   passes = [](const Message&) { return true; };
   holds = [](const Message&) { return false; };
-  Configuration genesis;
+  Configuration genesis{.versions = {kOldestClusterVersion, 0}};  // so a leader need not raise it
   for (std::uint64_t i = 1; i <= voters; ++i) genesis.voters.push_back({{i}, "node-" + std::to_string(i)});
   for (const Peer& peer : genesis.voters) {
     nodes_[peer.id].id = peer.id;
@@ -414,7 +415,13 @@ std::vector<CoreNode*> CoreCluster::nodes() {
   return all;
 }
 
+AppendEntriesReply announced(AppendEntriesReply reply) {
+  if (core::announcement_in(reply) == MemberVersions{}) core::announce(CoreStart{}.versions, reply);
+  return reply;
+}
+
 Event received(std::uint64_t sender, std::uint64_t receiver, MessageBody body) {
+  if (auto* const reply = std::get_if<AppendEntriesReply>(&body)) *reply = announced(*reply);
   Message message;
   message.route.from = {sender};
   message.route.to = {receiver};

@@ -185,6 +185,8 @@ class CoreCluster {
   std::map<Term, std::map<LogIndex, Term>> said_;  ///< iD3: of its log, by each term's leader
 };
 
+/// Returns the reply with the versions of a core of this cluster, unless it has others.
+[[nodiscard]] AppendEntriesReply announced(AppendEntriesReply reply);
 /// This message from one node arrives at another.
 [[nodiscard]] Event received(std::uint64_t sender, std::uint64_t receiver, MessageBody body);
 /// A command whose text tells its index and term.

@@ -50,10 +50,15 @@ inline std::error_code change(CoreCluster& cluster, CoreNode& node, const Member
   return node.changes.front().error;
 }
 
-/// The configurations in the log on the disk of the node.
+/// Returns the configuration without the versions and the histories that its leader maintains.
+inline Configuration members_in(const Configuration& all) {
+  return {all.voters, all.outgoing_voters, all.learners, all.goal, all.founder};
+}
+
+/// The members_in() the configurations in the log on the disk of the node.
 inline std::vector<Configuration> configurations_of(const CoreNode& node) {
   std::vector<Configuration> all;
-  for (const ConfigurationAt& each : node.disk.configurations(node.genesis)) all.push_back(each.value);
+  for (const ConfigurationAt& each : node.disk.configurations(node.genesis)) all.push_back(members_in(each.value));
   return all;
 }
 

@@ -35,8 +35,8 @@ struct Peer {
 
 /// The members that a cluster should have. See RaftNode::async_change_membership().
 struct Membership {
-  std::vector<Peer> voters;    ///< they elect the leader and decide what is committed
-  std::vector<Peer> learners;  ///< they receive the log and answer reads, but do not vote
+  std::vector<Peer> voters = {};    ///< they elect the leader and decide what is committed
+  std::vector<Peer> learners = {};  ///< they receive the log and answer reads, but do not vote
 
   friend bool operator==(const Membership&, const Membership&) = default;
 };

@@ -55,8 +55,10 @@ bool reaches_floor(const State& state, const Configuration& configuration) {
   return configuration.versions == at_least(configuration.versions, floor_of(state));
 }
 
-bool precedes_attributes(const Configuration& configuration) {
-  return configuration.versions.cluster < codec::kAttributesVersion;
+Configuration with_versions(const State& state, Configuration next, const Versions& versions) {
+  if (next.versions.cluster < codec::kAttributesVersion) next.attributes = state.first_attributes;
+  next.versions = versions;
+  return next;
 }
 
 void begin_founding(Context& context, Configuration first) {
@@ -74,14 +76,13 @@ void advance_founding(Context& context) {
     if (progress.versions()) founders.push_back(*progress.versions());
     is_any_silent = is_any_silent || !progress.versions();
   }
-  // The answer of an older state machine tells where the hold of this node leads back to.
   const Versions best{state.versions.allowed, state.versions.newest.state_machine};
   const bool could_gain = at_least(best, state.known_versions) != state.known_versions;
   if (is_any_silent && could_gain && context.now < leader.founding->wait_until) return;
   Configuration first = std::move(leader.founding->first);
   leader.founding.reset();
-  first.versions = is_any_silent ? state.known_versions : first_versions(state, founders);
-  append_configuration(context, std::move(first));
+  const Versions versions = is_any_silent ? state.known_versions : first_versions(state, founders);
+  append_configuration(context, with_versions(state, std::move(first), versions));
 }
 
 Versions agreed_versions(Context& context) {

@@ -13,8 +13,8 @@ namespace libraft::core {
 /// Returns true if commands may follow this configuration. No version below the floor has rules for them but those of
 /// replay (docs/decisions/0022).
 [[nodiscard]] bool reaches_floor(const State& state, const Configuration& configuration);
-/// Returns true if the attributes of CoreStart go into the configuration after this one.
-[[nodiscard]] bool precedes_attributes(const Configuration& configuration);
+/// Returns `next` with these versions. If it could not have attributes before, it gets those of CoreStart.
+[[nodiscard]] Configuration with_versions(const State& state, Configuration next, const Versions& versions);
 
 /// On a new leader with an empty log: holds `first` back until advance_founding() knows its versions. So the log has
 /// them before any command, and a successor with an empty log decides anew.

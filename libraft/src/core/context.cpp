@@ -3,7 +3,6 @@
 #include "base/assert.hpp"
 #include "core/announcement.hpp"
 #include "core/attributes.hpp"
-#include "core/cluster_version.hpp"
 
 #include <libraft/codec.hpp>
 
@@ -55,7 +54,6 @@ void append_configuration(Context& context, Configuration configuration) {
   AddressHistory addresses = state.configurations.addresses();
   note_successor(addresses, state.configuration(), configuration);
   configuration.addresses = std::move(addresses);
-  if (precedes_attributes(state.configuration())) configuration.attributes = state.first_attributes;
   normalize_attributes(configuration);
   std::string data;
   encode(configuration, data);

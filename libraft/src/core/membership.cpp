@@ -272,11 +272,7 @@ Configuration leave_joint_consensus(Configuration configuration) {
 
 std::optional<Configuration> next_configuration(Context& context) {
   const Configuration& now = context.state.configuration();
-  if (!reaches_floor(context.state, now)) {
-    Configuration risen = now;
-    risen.versions = agreed_versions(context);
-    return risen;
-  }
+  if (!reaches_floor(context.state, now)) return with_versions(context.state, now, agreed_versions(context));
   if (auto changed = begin_change(context)) return changed;
   if (!now.outgoing_voters.empty()) return leave_joint_consensus(now);
   std::optional<Configuration> next = take_disks(context);

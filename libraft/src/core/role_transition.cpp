@@ -122,7 +122,8 @@ void become_leader(Context& context) {
   leader.commit_watch.moved_at = leader.next_offer = context.now;
   state.role = std::move(leader);
   stop_timers(context);
-  recorded.versions = agreed_versions(context);  // a leader without followers need not wait for anybody
+  // A leader without followers need not wait for anybody.
+  recorded = with_versions(state, std::move(recorded), agreed_versions(context));
   // A configuration follows only a committed one.
   const bool is_settled = state.configurations.newest().at.index <= state.applying.commit;
   if (state.log.last() == LogId{} && !reaches_floor(state, state.configuration())) {

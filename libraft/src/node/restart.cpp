@@ -95,7 +95,7 @@ void Node::begin_to_repair(Salvage& salvage, const protocol::Metadata& metadata)
       options_, identity_, protocol::Repair::Self{metadata, versions_.announced, draw()},
       RepairDriver::Parts{salvage, *components_.storage, *components_.transport, runtime_, reporter_, *this,
                           held_ ? &*held_ : nullptr, budget_link_.get()});
-  if (!is_repeated) reporter_.log(LogLevel::warning, "{}", repair_->repair().situation(options_));
+  if (!is_repeated) reporter_.log(LogLevel::warning, "{}", repair_->repair().situation());
   // The repair ignores other histories. If a recovery has replaced this one, only the host can end the wait.
   board_.note_founder(metadata.founder);
   on_repair_step();
@@ -106,7 +106,7 @@ void Node::begin_to_repair(Salvage& salvage, const protocol::Metadata& metadata)
 }
 
 void Node::on_repair_step() {
-  board_.note_repair(repair_->repair().situation(options_), &repair_->repair().plan(), reporter_.metrics());
+  board_.note_repair(repair_->repair().situation(), &repair_->repair().plan(), reporter_.metrics());
   on_space_wait_changed();
 }
 

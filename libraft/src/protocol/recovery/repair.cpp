@@ -246,7 +246,7 @@ void Repair::end_round(const Context& context) {
   }
   if (context.now >= warn_at_) {
     warn_at_ = kNever;
-    report(context, LogLevel::error, situation(context.options));
+    report(context, LogLevel::error, situation());
   }
   for (const Peer& voter : peers(context.options).voters) {
     if (warn_at_ == kNever && !answers_.contains(voter.id)) context.actions.emplace_back(Silent{voter.id});
@@ -312,7 +312,7 @@ std::string Repair::missing_text() const {
   return fmt::format("entry {} of term {}", wanted.anchor.index.value, wanted.anchor.term.value);
 }
 
-std::string Repair::situation(const NodeOptions& options) const {
+std::string Repair::situation() const {
   const std::string found = "the storage is damaged" + (description_.empty() ? "" : " (" + description_ + ")");
   if (!plan_.missing()) return found + ". The node rebuilds it";
   return fmt::format("{}. The node needs an intact copy of {}, and waits for {} that has one", found, missing_text(),

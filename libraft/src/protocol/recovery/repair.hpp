@@ -83,7 +83,7 @@ class Repair {
   [[nodiscard]] Configuration sources(const NodeOptions& options) const;
   [[nodiscard]] LogAnnouncer announcer(const NodeOptions& options) const;
   /// A sentence for Status::repair.
-  [[nodiscard]] std::string situation(const NodeOptions& options) const;
+  [[nodiscard]] std::string situation() const;
 
   friend bool operator==(const Repair&, const Repair&) = default;
 
