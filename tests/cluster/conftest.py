@@ -11,7 +11,6 @@ import pytest
 
 from harness import PROJECT_ROOT, Cluster, Sandbox, Shell
 from harness.addresses import AddressBlock
-from harness.releases import CLUSTER_VERSIONS, OldRelease
 from harness.sandbox import SandboxUnavailable
 
 pytest_plugins = ["harness.ctest"]
@@ -78,12 +77,11 @@ def kvserver() -> Path:
 
 
 @pytest.fixture
-def old_release(release: str) -> OldRelease:
-    """The release that the parameter `release` of the test names. Such a test belongs to the stage `upgrade`."""
+def old_release() -> Path:
+    """The kvserver of the previous release, with `sharded` beside it. Its tests belong to the stage `upgrade`."""
     if not os.environ.get("OLD_RELEASES"):
         pytest.skip("OLD_RELEASES is not set. Run: scripts/test.sh --stage build-old --stage upgrade")
-    program = Path(os.environ["OLD_RELEASES"], release, "bin/kvserver")
-    return OldRelease(CLUSTER_VERSIONS[release], _program(program, "OLD_RELEASES"))
+    return _program(Path(os.environ["OLD_RELEASES"], "bin/kvserver"), "OLD_RELEASES")
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

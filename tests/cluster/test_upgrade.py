@@ -1,9 +1,9 @@
-"""Rolling upgrades from each old release, and the cluster version that ends the way back."""
+"""Rolling upgrades from the previous release, and the cluster version that ends the way back."""
 
 import pytest
 
 from harness import COMBINATIONS, STORAGES, TRANSPORTS, wait_until
-from harness.releases import CLUSTER_VERSIONS, NEW_VERSION, WITH_OLDER_VERSION
+from harness.releases import FLOOR_VERSION, NEW_VERSION
 
 HOLD = {"KV_HOLD_VERSION": "1"}
 SNAPSHOTS = {"RAFT_SNAPSHOT_THRESHOLD": "20"}
@@ -19,9 +19,8 @@ def wait_version(nodes, version):
 
 def start_old(cluster, old_release, **settings):
     """Starts a cluster of the old release, and waits until it has the newest version of that release."""
-    nodes = cluster.start(3, binary=old_release.kvserver, **settings)
-    if old_release.cluster_version > 2:  # release 0.1.0 reports none
-        wait_version(nodes, old_release.cluster_version)
+    nodes = cluster.start(3, binary=old_release, **settings)
+    wait_version(nodes, FLOOR_VERSION)
     return nodes
 
 
@@ -53,7 +52,6 @@ def make_leader(cluster, node):
 
 
 @pytest.mark.parametrize("storage, transport", COMBINATIONS)
-@pytest.mark.parametrize("release", CLUSTER_VERSIONS)
 def test_a_rolling_upgrade_under_load_loses_nothing(cluster, old_release, kvserver, storage, transport):
     nodes = start_old(cluster, old_release, storage=storage, transport=transport, env=SNAPSHOTS)
     first, second, third = nodes
@@ -66,8 +64,8 @@ def test_a_rolling_upgrade_under_load_loses_nothing(cluster, old_release, kvserv
         switch(cluster, load, first, kvserver)
         make_leader(cluster, first)
         load.wait_progress()
-        assert versions([first]) == [old_release.cluster_version]
-        switch(cluster, load, first, old_release.kvserver)
+        assert versions([first]) == [FLOOR_VERSION]
+        switch(cluster, load, first, old_release)
         switch(cluster, load, first, kvserver)
 
         # An old leader has new followers. Then one old member keeps a new leader from raising the version.
@@ -75,7 +73,7 @@ def test_a_rolling_upgrade_under_load_loses_nothing(cluster, old_release, kvserv
         for leader in (third, second):
             make_leader(cluster, leader)
             load.wait_progress()
-            assert versions([first, second]) == [old_release.cluster_version] * 2
+            assert versions([first, second]) == [FLOOR_VERSION] * 2
 
         switch(cluster, load, third, kvserver)
         wait_version(nodes, NEW_VERSION)
@@ -85,7 +83,6 @@ def test_a_rolling_upgrade_under_load_loses_nothing(cluster, old_release, kvserv
 
 
 @pytest.mark.parametrize("storage, transport", COMBINATIONS)
-@pytest.mark.parametrize("release", CLUSTER_VERSIONS)
 def test_one_member_holds_the_version_so_that_all_can_go_back(cluster, old_release, kvserver, storage, transport):
     nodes = start_old(cluster, old_release, storage=storage, transport=transport, env=SNAPSHOTS)
     nodes[0].env |= HOLD
@@ -96,16 +93,54 @@ def test_one_member_holds_the_version_so_that_all_can_go_back(cluster, old_relea
         for leader in nodes:
             make_leader(cluster, leader)
             load.wait_progress()
-            assert versions(nodes) == [old_release.cluster_version] * 3
+            assert versions(nodes) == [FLOOR_VERSION] * 3
         for node in reversed(nodes):
-            switch(cluster, load, node, old_release.kvserver)
+            switch(cluster, load, node, old_release)
 
     cluster.check(load)
 
 
+@pytest.mark.parametrize("storage, transport", [("json", "http"), ("wal", "tcp")])
+@pytest.mark.parametrize("cause", ["hold", "absent_member"])
+def test_a_mixed_cluster_below_the_floor_rises_when_an_upgraded_node_leads(cluster, old_release, kvserver, storage,
+                                                                           transport, cause):
+    nodes = cluster.create(3, storage=storage, transport=transport, binary=old_release,
+                           env=SNAPSHOTS | (HOLD if cause == "hold" else {}))
+    running = nodes if cause == "hold" else nodes[:2]
+    old = cluster.start_nodes(running)
+    upgraded = cluster.followers()[0]
+    session = {"X-Client-Id": "client", "X-Request-Seq": "1"}
+
+    with cluster.workload(running) as load:
+        load.wait_progress()
+        upgraded.stop()
+        upgraded.binary = kvserver
+        upgraded.env["KV_ELECTION_TIMEOUT_MS"] = "10000"  # so it leads only on request
+        upgraded.start()
+        cluster.wait_caught_up(upgraded)
+        load.wait_progress()
+        wait_snapshot(upgraded)
+        assert versions(running) == [2] * len(running)
+
+        make_leader(cluster, upgraded)
+        wait_version(running, FLOOR_VERSION)
+        assert upgraded.request("PUT", "/set", {"key": "once", "value": "first"}, session).status == 200
+        cluster.write("once", "second")
+        load.wait_progress()
+
+        make_leader(cluster, old)
+        assert old.request("PUT", "/set", {"key": "once", "value": "first"}, session).status == 200
+        for node in nodes[len(running):]:
+            node.start()
+        load.wait_progress()
+
+    cluster.check(load)
+    assert [node.read("once") for node in nodes] == ["second"] * 3
+    assert versions(nodes) == [FLOOR_VERSION] * 3
+
+
 @pytest.mark.parametrize("snapshot", [False, True], ids=["in_log", "in_snapshot"])
 @pytest.mark.parametrize("storage", STORAGES)
-@pytest.mark.parametrize("release", WITH_OLDER_VERSION)
 def test_the_old_release_refuses_a_folder_after_the_version_rose(cluster, old_release, kvserver, storage, snapshot):
     nodes = start_old(cluster, old_release, storage=storage)
     cluster.write("before", "1")
@@ -125,7 +160,7 @@ def test_the_old_release_refuses_a_folder_after_the_version_rose(cluster, old_re
     node.stop()
     files = node.files()
 
-    node.binary = old_release.kvserver
+    node.binary = old_release
     node.spawn()
 
     assert node.wait_exit() > 0
@@ -137,23 +172,21 @@ def test_the_old_release_refuses_a_folder_after_the_version_rose(cluster, old_re
 
 
 @pytest.mark.parametrize("transport", TRANSPORTS)
-@pytest.mark.parametrize("release", WITH_OLDER_VERSION)
 def test_an_old_node_gets_no_entries_from_a_newer_cluster(cluster, old_release, transport):
     nodes = cluster.start(3, transport=transport, env=SNAPSHOTS)
     wait_version(nodes, NEW_VERSION)
-    old_version = old_release.cluster_version
 
     def warnings():
         lines = [line for node in nodes for line in node.log().splitlines() if " warning " in line]
-        return [line for line in lines if f"version {NEW_VERSION}" in line and f"version {old_version}" in line]
+        return [line for line in lines if f"version {NEW_VERSION}" in line and f"version {FLOOR_VERSION}" in line]
 
     with cluster.workload(nodes) as load:
         load.wait_progress()
         assert warnings() == []
-        old = cluster.add(join=cluster.leader(), transport=transport, binary=old_release.kvserver)
+        old = cluster.add(join=cluster.leader(), transport=transport, binary=old_release)
         old.start()
         wait_until(warnings, "the leader warns of the old node")
-        old.wait_logged(f"supports only version {old_version}, and the cluster has version {NEW_VERSION}")
+        old.wait_logged(f"supports only version {FLOOR_VERSION}, and the cluster has version {NEW_VERSION}")
         load.wait_progress()
 
     status = old.status()

@@ -17,8 +17,7 @@ def upgrade(host, *arguments, crashes=False):
     host.start("sharded", *arguments, "--join")
 
 
-@pytest.mark.parametrize("release", ["0.11.0", "0.12.0"])
-def test_hosts_upgrade_under_load_and_in_the_middle_of_moves(shell, release, old_release, kvserver):
+def test_hosts_upgrade_under_load_and_in_the_middle_of_moves(shell, old_release, kvserver):
     def begin(through, *words):
         command = shell.start("raftctl", "--endpoints", through.url, "--timeout", 120, *words)
         wait_until(lambda: through.page("/raft/placement").get("moving"), "replicas move", interval_s=0.005)
@@ -30,7 +29,7 @@ def test_hosts_upgrade_under_load_and_in_the_middle_of_moves(shell, release, old
         third.wait_until_safe()
 
     shell.need("raft_linearizability")
-    old, everyone = old_release.kvserver.with_name("sharded"), addresses(1, 2, 3, 4)
+    old, everyone = old_release.with_name("sharded"), addresses(1, 2, 3, 4)
     first, second, third = start_hosts(shell, 3, "1-60", program=old)
     fourth = Host(shell, 4)
     fourth.start(old, *everyone, "--join")
@@ -55,7 +54,7 @@ def test_hosts_upgrade_under_load_and_in_the_middle_of_moves(shell, release, old
         command = begin(third, "rebalance")
         upgrade(second, *everyone, crashes=True)
         finish(command)
-        assert first.page("/raft/placement")["upgraded"] == (release != "0.11.0")
+        assert first.page("/raft/placement")["upgraded"]
         upgrade(third, *everyone)
         first.raftctl("begin-maintenance", 3)
         load.wait_progress()
@@ -64,28 +63,3 @@ def test_hosts_upgrade_under_load_and_in_the_middle_of_moves(shell, release, old
     wait_until(lambda: [len(host.replicas()) for host in hosts] == [45] * 4, "old replicas leave", interval_s=0.2)
     assert "No host that answers has set" in raftctl(hosts, "set-aside")
     load.check(hosts, kvserver.with_name("raft_linearizability"), shell.cwd / "history")
-
-
-@pytest.mark.parametrize("release", ["0.11.0"])
-def test_no_group_is_recovered_or_restored_while_an_old_host_runs(shell, release, old_release):
-    first, second, lost = start_hosts(shell, 3, "46-51", "--replicas", 2,
-                                      program=old_release.kvserver.with_name("sharded"))
-    first.write("color", "saved")
-    first.write("shape", "saved")
-    first.raftctl("backup", "backup")
-    first.raftctl("delete-groups", 46)
-    assert "Host 2 runs release 0.11.0, which cannot plan" in second.raftctl("recover", "all", status=1)
-    upgrade(first)
-
-    for host in (first, second):
-        assert "0.11.0" in host.raftctl("restore", "backup", "--groups", 46, status=1)
-    lost.process.crash()
-    for host in (first, second):
-        assert "0.11.0" in host.raftctl("recover", "all", status=1)
-    assert [len(each["peers"]) for host in (first, second) for each in host.replicas().values()].count(0) == 0
-
-    upgrade(second)
-    assert "has recovered" in second.raftctl("recover", "all")
-    first.raftctl("remove-host", 3)
-    first.raftctl("restore", "backup", "--groups", 46)
-    assert [second.wait_read(key) for key in ("color", "shape")] == ["saved", "saved"]

@@ -5,8 +5,8 @@ import subprocess
 
 import pytest
 
-from harness import COMBINATIONS, wait_until
-from harness.releases import NEW_VERSION
+from harness import COMBINATIONS, QUICK, wait_until
+from harness.releases import FLOOR_VERSION, NEW_VERSION
 
 
 def raftctl(kvserver, node, *arguments):
@@ -23,10 +23,10 @@ def test_the_version_rises_when_the_last_hold_ends(cluster, kvserver, storage, t
     cluster.write("name", "luffy")
     cluster.wait_converged()
     status = json.loads(raftctl(kvserver, holder, "status", "-o", "json"))
-    assert status["clusterVersion"] == 2
+    assert status["clusterVersion"] == FLOOR_VERSION
     assert {node["id"]: (node["newestClusterVersion"], node["holdsVersions"]) for node in status["nodes"]} == {
         "n1": (NEW_VERSION, True), "n2": (NEW_VERSION, False), "n3": (NEW_VERSION, False)}
-    assert "The cluster stays at version 2: n1 holds it back" in raftctl(kvserver, holder, "status")
+    assert f"The cluster stays at version {FLOOR_VERSION}: n1 holds it back" in raftctl(kvserver, holder, "status")
 
     holder.stop()
     del holder.env["KV_HOLD_VERSION"]
@@ -46,6 +46,27 @@ def test_the_version_rises_when_the_last_hold_ends(cluster, kvserver, storage, t
         node.kill()
     follower.start()
     assert follower.status()["clusterVersion"] == NEW_VERSION
+
+
+@pytest.mark.parametrize("storage, transport", [("json", "http"), ("wal", "tcp")])
+def test_a_cluster_whose_third_node_has_never_started_takes_idempotent_writes(cluster, storage, transport):
+    *running, late = cluster.create(3, storage=storage, transport=transport, env=QUICK)
+    cluster.start_nodes(running)
+
+    def write_once():
+        session = {"X-Client-Id": "client", "X-Request-Seq": "1"}
+        wait_until(lambda: cluster.leader().request("PUT", "/set", {"key": "k", "value": "1"}, session).status == 200,
+                   "the idempotent write is acknowledged")
+
+    write_once()
+    cluster.write("k", "2")
+    write_once()
+    cluster.wait_converged()
+    assert [(node.status()["clusterVersion"], node.read("k")) for node in running] == [(FLOOR_VERSION, "2")] * 2
+
+    late.start()
+    cluster.check_keys({"k": "2"})
+    assert late.status()["clusterVersion"] == NEW_VERSION
 
 
 def test_a_follower_fails_at_a_command_of_a_later_release(cluster):

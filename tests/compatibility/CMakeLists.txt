@@ -1,12 +1,43 @@
-# released_api.cpp describes the public API of release 0.1.0. It is only compiled: the build fails if a change would break
-# a program of that release. See "Compatibility" in CONTRIBUTING.md.
-if(NOT TARGET libraft_readable)
-  return()
-endif()
+# Builds the samples and examples of the previous release, unchanged, against an installed libraft of today, and runs
+# them with the tests of that release. scripts/old-release.sh sets OLD_RELEASE and OLD_SOURCE.
+cmake_minimum_required(VERSION 4.4)
+project(old_programs VERSION ${OLD_RELEASE} LANGUAGES CXX)
+enable_testing()
 
-add_library(released_api OBJECT released_api.cpp)
-target_link_libraries(released_api PRIVATE libraft::admin libraft::testkit)
-set_target_properties(released_api PROPERTIES CXX_EXTENSIONS OFF)
-libraft_warnings(released_api)
-target_compile_options(released_api PRIVATE
-  -O0 -Werror=switch -Werror=narrowing -Werror=missing-field-initializers -Wno-invalid-offsetof)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
+find_package(libraft REQUIRED COMPONENTS admin readable testkit)
+list(APPEND CMAKE_MODULE_PATH ${OLD_SOURCE}/cmake)
+find_package(httplib REQUIRED)
+find_package(SQLite3 REQUIRED)
+include(warnings)
+include(compile_time)
+include(platform)
+set(LIBRAFT_WERROR ON)  # a new field without a default breaks programs that use -Werror
+set(LIBRAFT_BUILD_READABLE ON)
+set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+
+file(GLOB samples ${OLD_SOURCE}/docs/samples/*.cpp)
+foreach(source IN LISTS samples)
+  cmake_path(GET source STEM name)
+  add_executable(sample_${name} ${source})
+  target_link_libraries(sample_${name} PRIVATE libraft::testkit libraft::admin libraft::readable httplib::httplib)
+  libraft_warnings(sample_${name})
+  add_test(NAME "${OLD_RELEASE}: sample ${name}" COMMAND sample_${name})
+endforeach()
+set_tests_properties("${OLD_RELEASE}: sample simulate" PROPERTIES  # this sample must find its bug
+  PASS_REGULAR_EXPRESSION "repeat it with: [^\n]*sample_simulate'? --seed ")
+
+add_subdirectory(${OLD_SOURCE}/examples examples)
+# The tests look for raftctl beside the examples. With --ctest, a skipped one counts as a failure here.
+find_program(RAFTCTL raftctl REQUIRED)
+file(MAKE_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+file(CREATE_LINK ${RAFTCTL} ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/raftctl SYMBOLIC)
+add_test(NAME "${OLD_RELEASE}: examples" WORKING_DIRECTORY ${OLD_SOURCE}/tests/cluster
+  COMMAND ${CMAKE_COMMAND} -E env KVSERVER=$<TARGET_FILE:kvserver>
+          bash ${OLD_SOURCE}/scripts/python.sh pytest --ctest test_examples.py)
+add_test(NAME "${OLD_RELEASE}: kvserver with json and http"
+  COMMAND bash ${OLD_SOURCE}/scripts/validate.sh --binary $<TARGET_FILE:kvserver>)
+add_test(NAME "${OLD_RELEASE}: kvserver with wal and tcp"
+  COMMAND bash ${OLD_SOURCE}/scripts/validate.sh --binary $<TARGET_FILE:kvserver>)
+set_tests_properties("${OLD_RELEASE}: kvserver with wal and tcp" PROPERTIES
+  ENVIRONMENT "KV_STORAGE=wal;KV_TRANSPORT=tcp")

@@ -1,16 +1,4 @@
-"""The releases from which a cluster can upgrade. scripts/old-release.sh builds their servers."""
+"""The cluster versions of versions.hpp."""
 
-from dataclasses import dataclass
-from pathlib import Path
-
-# The newest cluster version of each release.
-CLUSTER_VERSIONS = {"0.1.0": 2, "0.10.0": 6, "0.11.0": 7, "0.12.0": 8}
-NEW_VERSION = 9  # kNewestClusterVersion
-# An upgrade from these releases raises the cluster version.
-WITH_OLDER_VERSION = [release for release, version in CLUSTER_VERSIONS.items() if version < NEW_VERSION]
-
-
-@dataclass(frozen=True)
-class OldRelease:
-    cluster_version: int
-    kvserver: Path  # its other programs are in the same folder
+FLOOR_VERSION = 9  # kOldestClusterVersion, and the newest version of the old release in scripts/old-release.sh
+NEW_VERSION = 10  # kNewestClusterVersion

@@ -42,7 +42,6 @@ class Host:
         return self.shell.run("raftctl", "--endpoints", self.url, "--timeout", 120, *words, status=status)
 
     def wait_until_safe(self) -> None:
-        """Needs one host of this release, because older ones do not list their groups."""
         self.raftctl("wait")
 
     def ask(self, method: str, path: str, body: bytes | None = None) -> Reply:

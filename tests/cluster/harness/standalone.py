@@ -63,7 +63,7 @@ def three_nodes(name: str, env: dict[str, str] | None = None) -> Iterator[Cluste
 def _wait_founded(cluster: Cluster) -> None:
     """Waits for the entries with which a new cluster records its members and raises its version.
 
-    Unlike Cluster.wait_healthy, this accepts a held version, and a kvserver of a release without versions.
+    Unlike Cluster.wait_healthy, this accepts a held version.
     """
     def is_founded() -> bool:
         leader = cluster.leader()

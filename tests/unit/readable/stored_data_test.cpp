@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include <cstdlib>
+#include <expected>
 #include <filesystem>
 #include <fstream>
 #include <set>
@@ -130,8 +131,8 @@ TEST_CASE("stored data: the folders of format 4 open with their memo and without
 
 // --- Messages --------------------------------------------------------------------------------------------------------
 
-/// The number of kinds of messages in version 2.
-constexpr std::size_t kKindsOfVersion2 = 12;
+/// The number of kinds of messages at the oldest cluster version.
+constexpr std::size_t kRecordedKinds = 12;
 
 struct HttpExchange {
   std::string name;
@@ -151,17 +152,16 @@ std::vector<HttpExchange> exchanges_in(std::string_view folder) {
   return exchanges;
 }
 
-WireMessage accepted(const std::variant<WireMessage, MessageRefused>& outcome) {
-  if (const auto* refused = std::get_if<MessageRefused>(&outcome)) FAIL(refused->sentence);
-  return std::get<WireMessage>(outcome);
+WireMessage accepted(const std::expected<WireMessage, MessageRefused>& outcome) {
+  if (!outcome) FAIL(outcome.error().sentence);
+  return *outcome;
 }
 
-TEST_CASE("stored data: each JSON message since 912d36e is decoded, and encoded to the same bytes") {
-  const std::string commit = GENERATE("912d36e", "0186721", "00c1d59", "2978e1a", "1490aac");
+TEST_CASE("stored data: each JSON message of the previous release is decoded, and encoded to the same bytes") {
   NodeNames names;
   for (const char* name : {"n1", "n2", "n3"}) names.add(node_id_of(name), name);
   std::set<std::size_t> kinds;
-  for (const HttpExchange& exchange : exchanges_in(commit + "/http")) {
+  for (const HttpExchange& exchange : exchanges_in("0.13.0/http")) {
     INFO(exchange.name);
     const WireMessage request = accepted(read_request(exchange.path, exchange.request));
     const WireMessage reply = accepted(read_reply(request.message.body, exchange.reply));
@@ -170,25 +170,10 @@ TEST_CASE("stored data: each JSON message since 912d36e is decoded, and encoded 
     CHECK(write_message(reply, names).value_or("") == exchange.reply);
     kinds.insert({request.message.body.index(), reply.message.body.index()});
   }
-  CHECK(kinds.size() == kKindsOfVersion2);
+  CHECK(kinds.size() == kRecordedKinds);
 }
 
-TEST_CASE("stored data: each JSON message of 03cd840 is refused with both versions") {
-  const auto exchanges = exchanges_in("03cd840/http");
-  CHECK(exchanges.size() >= 5);
-  for (const HttpExchange& exchange : exchanges) {
-    INFO(exchange.name);
-    for (const auto& outcome :
-         {read_request(exchange.path, exchange.request), read_reply(AppendEntries{}, exchange.reply)}) {
-      REQUIRE(std::holds_alternative<MessageRefused>(outcome));
-      CHECK(std::get<MessageRefused>(outcome).word == "unsupported_version");
-      CHECK(std::get<MessageRefused>(outcome).sentence == "`version` 1 is unknown; this release only reads 2 to 9");
-    }
-  }
-}
-
-TEST_CASE("stored data: each TCP frame since 912d36e is decoded, and encoded to the same bytes") {
-  const std::string commit = GENERATE("912d36e", "0186721", "00c1d59", "2978e1a", "1490aac");
+TEST_CASE("stored data: each TCP frame of the previous release is decoded, and encoded to the same bytes") {
   constexpr std::size_t kMessageBytesMax = 1u << 20u;
   transport::FrameReader reader(kMessageBytesMax);
   const auto decode = [&reader](std::string_view bytes) {
@@ -197,11 +182,11 @@ TEST_CASE("stored data: each TCP frame since 912d36e is decoded, and encoded to 
     CHECK(bytes.empty());
     return item;
   };
-  const std::string hello = bytes_of(stored(commit + "/tcp/hello.frame"));
+  const std::string hello = bytes_of(stored("0.13.0/tcp/hello.frame"));
   CHECK(transport::frame_of(std::get<transport::Hello>(decode(hello))).view() == hello);
 
   std::set<std::size_t> kinds;
-  for (const auto& file : fs::directory_iterator(stored(commit + "/tcp"))) {
+  for (const auto& file : fs::directory_iterator(stored("0.13.0/tcp"))) {
     if (file.path().stem() == "hello") continue;
     INFO(file.path());
     const std::string frame = bytes_of(file.path());
@@ -212,7 +197,7 @@ TEST_CASE("stored data: each TCP frame since 912d36e is decoded, and encoded to 
     CHECK(encoded == frame);
     kinds.insert(message.body.index());
   }
-  CHECK(kinds.size() == kKindsOfVersion2);
+  CHECK(kinds.size() == kRecordedKinds);
 }
 
 }  // namespace
