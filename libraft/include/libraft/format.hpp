@@ -43,9 +43,20 @@ namespace libraft {
 
 // Each format_as() returns the number or the text that stands for its argument. From version 10 on, fmt finds them.
 
+namespace detail {
+
+/// If the format_as() of an id returned an integer, fmt would ignore a formatter that a program has for that id.
+enum class FormattedNumber : std::uint64_t {};
+
+[[nodiscard]] constexpr std::uint64_t format_as(FormattedNumber number) {
+  return std::to_underlying(number);
+}
+
+}  // namespace detail
+
 template <class Tag>
-[[nodiscard]] constexpr std::uint64_t format_as(Strong<Tag> number) {
-  return number.value;
+[[nodiscard]] constexpr detail::FormattedNumber format_as(Strong<Tag> number) {
+  return detail::FormattedNumber{number.value};
 }
 
 [[nodiscard]] inline std::string format_as(const LogId& id) {
@@ -78,7 +89,16 @@ template <class Tag>
 inline constexpr bool kHasFormat<Strong<Tag>> = true;
 
 template <class T>
-using FormattedAs = decltype(libraft::format_as(std::declval<const T&>()));
+[[nodiscard]] auto formatted(const T& value) {
+  return libraft::format_as(value);
+}
+template <class Tag>
+[[nodiscard]] std::uint64_t formatted(const Strong<Tag>& number) {
+  return number.value;
+}
+
+template <class T>
+using FormattedAs = decltype(detail::formatted(std::declval<const T&>()));
 
 }  // namespace detail
 }  // namespace libraft
@@ -89,7 +109,7 @@ requires libraft::detail::kHasFormat<T>
 struct std::formatter<T, char> : std::formatter<libraft::detail::FormattedAs<T>, char> {
   template <class Context>
   auto format(const T& value, Context& context) const {
-    return std::formatter<libraft::detail::FormattedAs<T>, char>::format(libraft::format_as(value), context);
+    return std::formatter<libraft::detail::FormattedAs<T>, char>::format(libraft::detail::formatted(value), context);
   }
 };
 
@@ -110,7 +130,7 @@ struct fmt::formatter<T, char, std::enable_if_t<libraft::detail::kHasFormat<T>>>
     : fmt::formatter<libraft::detail::FormattedAs<T>, char> {
   template <class Context>
   auto format(const T& value, Context& context) const {
-    return fmt::formatter<libraft::detail::FormattedAs<T>, char>::format(libraft::format_as(value), context);
+    return fmt::formatter<libraft::detail::FormattedAs<T>, char>::format(libraft::detail::formatted(value), context);
   }
 };
 
