@@ -40,7 +40,7 @@ class ClientSubsystem : public Subsystem {
   /// Ends all requests: with errc::interrupted if they may have had an effect, otherwise with `harmless`.
   void end_all(std::error_code harmless);
 
-  void begin() { requests_.on_members(node_.core.configuration(), node_.core.committed_configuration()); }
+  void begin() { pending_.on_members(node_.core.configuration(), node_.core.committed_configuration()); }
   void on_step(Step& step);
   void on_action(protocol::Action& action);
   void on_notice(Notice& notice);

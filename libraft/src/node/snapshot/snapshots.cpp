@@ -215,7 +215,7 @@ std::error_code Snapshots::finish_incoming(Store& task) {
 
 Result<std::unique_ptr<SnapshotWriter>> Snapshots::write_placeholder_of(SnapshotMeta received) {
   Result<Trailer> trailer = Trailer{};
-  if (protocol::allows_envelopes(received.configuration)) {
+  if (ReplayRules::allow_envelopes(received.configuration)) {
     const auto snapshot = parts_.area->received(received.last);
     trailer = snapshot ? read_trailer(**snapshot) : snapshot.error();
   }

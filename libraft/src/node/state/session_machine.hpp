@@ -115,7 +115,7 @@ class SessionMachine final : public StateMachine {
     return protocol::has_envelope(entry) && rules_.have_envelopes(index);
   }
   [[nodiscard]] Verdict admit(const protocol::Envelope& envelope, LogIndex at) {
-    return table_.admit(envelope, at, has_owners(at));
+    return table_.admit(envelope, at, rules_.have_owners(at));
   }
   void drop_replies(const std::vector<std::string>& prefixes);
   void drop_acknowledged(const protocol::Envelope& envelope);
