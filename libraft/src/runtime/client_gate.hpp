@@ -29,7 +29,7 @@ namespace libraft::detail {
 class ClientGate final : public HandlerQueue, public std::enable_shared_from_this<ClientGate> {
  public:
   explicit ClientGate(const std::shared_ptr<Logger>& logger) : logger_(logger) {}
-  virtual ~ClientGate() = default;
+  ~ClientGate() = default;
   ClientGate(const ClientGate&) = delete;
   ClientGate& operator=(const ClientGate&) = delete;
 

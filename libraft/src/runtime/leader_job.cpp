@@ -34,7 +34,7 @@ class LeaderJob::Worker final : private Leadership {
  public:
   Worker(std::shared_ptr<runtime::LeadershipBoard> board, std::function<void(const Leadership&)> work)
       : board_(std::move(board)), work_(std::move(work)), thread_([this] { run(); }) {}
-  virtual ~Worker() = default;
+  ~Worker() = default;
 
   /// Ends the work and the worker, which may be null.
   static void end(std::unique_ptr<Worker> worker) {

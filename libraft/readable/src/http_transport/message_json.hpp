@@ -31,7 +31,7 @@ struct WireMessage {
 
 /// Why a body was refused.
 struct MessageRefused {
-  std::string word = "malformed";  ///< or unsupported_version or unknown_kind
+  std::string word;  ///< malformed, unsupported_version or unknown_kind
   std::string sentence = {};
 };
 

@@ -201,7 +201,7 @@ class BodyReader {
 /// Reads the common members, and the others with `read_body`.
 template <class ReadBody>
 Read read_message(std::string_view text, const ReadBody& read_body) {
-  MessageRefused trouble;
+  MessageRefused trouble{.word = "malformed"};
   // No message has fewer than eight bytes for each value. A denser text would need forty times its size.
   json::ReadLimits limits;
   limits.values_max = std::min(limits.values_max, 1024 + text.size() / 8);

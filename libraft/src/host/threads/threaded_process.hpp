@@ -26,7 +26,7 @@ class ThreadedProcess final : public Process {
  public:
   /// Throws std::system_error if a thread cannot be created.
   ThreadedProcess(const HostSetup& setup, const std::shared_ptr<detail::ClientGate>& gate);
-  virtual ~ThreadedProcess() = default;
+  ~ThreadedProcess() = default;
   ThreadedProcess(const ThreadedProcess&) = delete;
   ThreadedProcess& operator=(const ThreadedProcess&) = delete;
 

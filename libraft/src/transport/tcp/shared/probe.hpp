@@ -23,7 +23,7 @@ class Probe final : public Link::Listener {
         link_(std::make_shared<Link>(shared, *this, name_, peer)) {
     link_->start();
   }
-  virtual ~Probe() { link_->stop(); }
+  ~Probe() { link_->stop(); }
   Probe(const Probe&) = delete;
   Probe& operator=(const Probe&) = delete;
 
