@@ -2,8 +2,11 @@
 # program, by the folder of the packaged runtime. RPATH comes before LD_LIBRARY_PATH, which may name an older runtime.
 file(GLOB_RECURSE files ${CPACK_TEMPORARY_DIRECTORY}/*)
 foreach(file IN LISTS files)
+  if(IS_SYMLINK ${file})  # whose target may be in another package
+    continue()
+  endif()
   file(READ ${file} magic LIMIT 4 HEX)
-  if(IS_SYMLINK ${file} OR NOT magic STREQUAL "7f454c46")  # ELF
+  if(NOT magic STREQUAL "7f454c46")  # ELF
     continue()
   endif()
   execute_process(COMMAND patchelf --remove-rpath ${file} COMMAND_ERROR_IS_FATAL ANY)

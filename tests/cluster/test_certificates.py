@@ -95,7 +95,8 @@ def error_of(answer):
     return answer[0], json.loads(answer[1]).get("error")
 
 
-@pytest.mark.parametrize("mode", [(), ("--administrator",), ("--read-only",)], ids=["node", "administrator", "read-only"])
+@pytest.mark.parametrize("mode", [(), ("--administrator",), ("--read-only",)],
+                         ids=["node", "administrator", "read-only"])
 def test_made_certificates_pass_a_strict_client(shell, mode):
     """The stage newest-libraries runs this with OpenSSL 4, which adds no identifiers of keys by itself."""
     shell.script("make-certificates.sh", *mode, "made", "n1=127.0.0.1")

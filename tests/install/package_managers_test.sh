@@ -41,6 +41,7 @@ step_conan() {
   export CONAN_HOME=$work/conan/home
   conan() { "$work/conan/bin/conan" "$@"; }
   conan profile detect
+  echo 'compiler: {gcc: {version: ["16"]}}' >"$CONAN_HOME/settings_user.yml" # which Conan 2.26 does not know
   for package in asio:1.22.1 fmt:9.1.0 openssl:3.0.0 xxhash:0.8.1; do
     conan export "$checkout/tests/install/system_package" --name "${package%:*}" --version "${package#*:}"
   done

@@ -8,9 +8,13 @@ catch_exit
 make_scratch packages
 
 for package in "${1:?the folder with the packages}"/*.deb; do dpkg-deb -x "$package" "$scratch"; done
-# These folders come before those that this machine has added to the cache of the loader.
+# Debian's own runtime, by the names that its files have for the loader. This machine may give these names to a newer one.
+mkdir "$scratch/debian"
+for file in $(dpkg -L libstdc++6 libgcc-s1 | grep -E '\.so[.0-9]*$'); do
+  [ -L "$file" ] || ln -s "$file" "$scratch/debian/$(patchelf --print-soname "$file")"
+done
 libraries=lib/$(dpkg-architecture -q DEB_HOST_MULTIARCH)
-as_installed=(env -i "LD_LIBRARY_PATH=$scratch/usr/$libraries:/usr/$libraries")
+as_installed=(env -i "LD_LIBRARY_PATH=$scratch/usr/$libraries:$scratch/debian")
 
 started=0
 for file in "$scratch"/usr/bin/* "$scratch/usr/$libraries"/*.so; do
