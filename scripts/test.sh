@@ -69,7 +69,9 @@ export CCACHE_BASEDIR=$project_root CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1 # for the
 export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
 export CTEST_OUTPUT_ON_FAILURE=1
 # Recording deep stacks for each allocation is slow. To see them in a report, run the failed test without this script.
-export ASAN_OPTIONS=${ASAN_OPTIONS:-detect_leaks=1:abort_on_error=0:malloc_context_size=4}
+asan_options=detect_leaks=1:abort_on_error=0:malloc_context_size=4
+[ "$mode" = full ] || asan_options+=:detect_stack_use_after_return=0 # which allocates a frame for each unoptimised call
+export ASAN_OPTIONS=${ASAN_OPTIONS:-$asan_options}
 export UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1}
 export TSAN_OPTIONS=${TSAN_OPTIONS:-suppressions=$project_root/cmake/tsan.supp:halt_on_error=1}
 unset KV_STORAGE KV_TRANSPORT # each stage chooses them
