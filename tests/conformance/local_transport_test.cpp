@@ -52,6 +52,7 @@ class Wrapper : public Transport {
   void set_peers(std::span<const Peer> peers) override { inner_->set_peers(peers); }
   void send(std::span<Message> messages) override { inner_->send(messages); }
   void stop() noexcept override { inner_->stop(); }
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return inner_->newest_cluster_version(); }
 
  protected:
   Transport& inner() { return *inner_; }
@@ -76,6 +77,11 @@ TransportConformanceSetup broken_setup() {
   };
   return setup;
 }
+
+struct Outdated final : Wrapper {
+  using Wrapper::Wrapper;
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kOldestClusterVersion - 1; }
+};
 
 /// Alters one bit of some commands.
 struct Altering final : Wrapper {
@@ -207,7 +213,6 @@ struct Lossy final : Wrapper {
 /// Declares the newest version, but sends the fields of an older one.
 struct Forgetful final : Wrapper {
   using Wrapper::Wrapper;
-  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
   void send(std::span<Message> messages) override {
     for (Message& message : messages) message.note = {};
     Wrapper::send(messages);
@@ -217,7 +222,6 @@ struct Forgetful final : Wrapper {
 /// Replaces the incarnation of the sender with that of its start.
 struct Stamping final : Wrapper {
   using Wrapper::Wrapper;
-  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
   [[nodiscard]] std::error_code start(const Identity& self, MessageSink& sink) override {
     incarnation_ = self.incarnation;
     return inner().start(self, sink);
@@ -266,11 +270,17 @@ TEST_CASE("the suite finds a transport that alters a message") {
   CHECK(failures(broken_setup<Rounding>()).contains("requests and replies of every kind arrive unaltered"));
 }
 
-TEST_CASE("the suite finds a transport that declares version 4, but drops notes or stamps incarnations") {
+TEST_CASE("the suite finds a transport that drops notes or stamps incarnations") {
   std::string details;
   CHECK_FALSE(failures(broken_setup<Forgetful>(), &details).empty());
   CHECK(details.find("note of a message was altered") != std::string::npos);
   CHECK(failures(broken_setup<Stamping>()) == std::set<std::string>{"a running node can change its incarnation"});
+}
+
+TEST_CASE("the suite finds a transport that declares a version below the floor") {
+  std::string details;
+  CHECK_FALSE(failures(broken_setup<Outdated>(), &details).empty());
+  CHECK(details.find("below kOldestClusterVersion") != std::string::npos);
 }
 
 TEST_CASE("the suite finds a transport that delivers to the wrong node") {

@@ -63,7 +63,7 @@ inline constexpr auto kInvariantNames = std::to_array<InvariantName>({
     {"iV3", "entries apply in their version"},
     {"iV5", "initial versions suit all founders"},
     {"iV6", "no commands below the floor"},
-    {"iV7", "placed groups begin at the known version"},
+    {"iV7", "groups begin at known versions"},
     {"iU1", "at-most-once execution"},
     {"iU2", "nodes execute the same requests"},
     {"iU3", "success means applied locally"},

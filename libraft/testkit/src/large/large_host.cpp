@@ -61,7 +61,7 @@ class LargeHost::OwnedNode {
 class LargeHost::Process final : public hosting::Process, private Job {
  public:
   Process(LargeHost& host, SimulatedEndpoints& endpoints) : host_(host), endpoints_(endpoints) {}
-  virtual ~Process() = default;
+  ~Process() = default;
   Process(const Process&) = delete;
   Process& operator=(const Process&) = delete;
 

@@ -15,7 +15,7 @@ namespace libraft::testkit {
 class LargeHost final : private SimulatedRuntime::Host {
  public:
   LargeHost(EventHeap& heap, std::uint64_t seed, HostSetup setup);
-  virtual ~LargeHost();
+  ~LargeHost();
   LargeHost(const LargeHost&) = delete;
   LargeHost& operator=(const LargeHost&) = delete;
 

@@ -42,7 +42,7 @@ class Machine final : private SimulatedRuntime::Host {
   /// A runtime of the machine. Events refer to it, so it is used again instead of destroyed.
   struct Lanes final : SimulatedRuntime::Host {
     explicit Lanes(Machine& of) : machine(of), runtime(of.runtime, *this, of.draw(), kWorkDelayMax) {}
-    virtual ~Lanes() = default;
+    ~Lanes() = default;
     Lanes(const Lanes&) = delete;
     Lanes& operator=(const Lanes&) = delete;
 
@@ -70,7 +70,7 @@ class Machine final : private SimulatedRuntime::Host {
         random(at.stage.stream(Draws::machine, host.value)),
         runtime(at.stage.heap, *this, host, draw(), kWorkDelayMax),
         disk(at.stage.seed, host) {}
-  virtual ~Machine() = default;
+  ~Machine() = default;
   Machine(const Machine&) = delete;
   Machine& operator=(const Machine&) = delete;
 

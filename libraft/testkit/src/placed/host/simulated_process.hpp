@@ -33,7 +33,7 @@ class SimulatedProcess final : public hosting::Process, private Job {
   };
 
   SimulatedProcess(Machine& machine, Software software, Hooks hooks);
-  virtual ~SimulatedProcess() = default;
+  ~SimulatedProcess() = default;
   SimulatedProcess(const SimulatedProcess&) = delete;
   SimulatedProcess& operator=(const SimulatedProcess&) = delete;
 
