@@ -30,6 +30,7 @@ set -euo pipefail
 # shellcheck source=scripts/lib/compilers.sh
 . "$project_root/scripts/lib/compilers.sh"
 
+# With its folder bin on the PATH, CMake searches here for packages. So no folder in it may have the name of one.
 tools=$project_root/build/tools
 
 # `packages` are those of Debian. On other systems, the script looks for `programs` and `headers`. After the colon stands
@@ -201,7 +202,7 @@ get_conda_package() { # folder, a file of the package, the package and options
 
 # Debian's cross compilers lack C++23. Its cpp-httplib is compiled, and so does not fit other platforms.
 get_cross_compilers() {
-  get_conda_package httplib include/httplib.h cpp-httplib --no-deps
+  get_conda_package cross-headers include/httplib.h cpp-httplib --no-deps
   get_conda_package zig bin/zig 'zig>=0.15'
   get_conda_package windows bin/x86_64-w64-mingw32-g++ 'gxx_impl_win-64>=15'
   ! is_for platforms || get_conda_package aarch64 bin/aarch64-conda-linux-gnu-g++ 'gxx_impl_linux-aarch64>=15'

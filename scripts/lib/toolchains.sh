@@ -10,7 +10,7 @@ export WINEPREFIX=$platforms_folder/wine WINEDEBUG=-all,err+virtual WINEDLLOVERR
 # link_package_headers: makes a folder with the headers of our packages, and without those of this system.
 link_package_headers() {
   mkdir -p "$package_headers"
-  ln -sf /usr/include/{asio,asio.hpp,fmt,xxhash.h,rapidjson,CLI,catch2} "$tools/httplib/include/httplib.h" "$package_headers/"
+  ln -sf /usr/include/{asio,asio.hpp,fmt,xxhash.h,rapidjson,CLI,catch2} "$tools/cross-headers/include/httplib.h" "$package_headers/"
 }
 
 # use_toolchain PLATFORM: sets `system` and `processor` as CMake calls them, and the commands `compiler` and `emulator`.
