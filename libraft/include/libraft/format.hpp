@@ -104,6 +104,7 @@ using FormattedAs = decltype(detail::formatted(std::declval<const T&>()));
 }  // namespace libraft
 
 // Partial specializations let a program keep a formatter of its own for one of these types.
+// NOLINTBEGIN(bugprone-std-namespace-modification): the constraints admit only types of libraft
 template <class T>
 requires libraft::detail::kHasFormat<T>
 struct std::formatter<T, char> : std::formatter<libraft::detail::FormattedAs<T>, char> {
@@ -123,6 +124,7 @@ struct std::formatter<T, char> : std::formatter<std::string_view, char> {
     return std::formatter<std::string_view, char>::format(bytes.view(), context);
   }
 };
+// NOLINTEND(bugprone-std-namespace-modification)
 
 #if defined(FMT_VERSION) && FMT_VERSION < 100000 && !defined(LIBRAFT_NO_FMT)
 template <class T>
