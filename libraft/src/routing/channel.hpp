@@ -37,7 +37,7 @@ class LIBRAFT_EXPORT Channel final : private MessageSink {
   Channel(std::unique_ptr<Transport> transport, const Identity& self, std::vector<Peer> first_hosts);
   Channel(const Channel&) = delete;
   Channel& operator=(const Channel&) = delete;
-  virtual ~Channel() { stop(); }
+  ~Channel() { stop(); }
 
   [[nodiscard]] std::error_code start(Listener& listener);
   /// Destroys the transport. Afterwards, the listener gets nothing, and messages are dropped.

@@ -1,9 +1,13 @@
 // Groups on hosts that start from existing data.
+#include "storage/backup.hpp"
 #include "support/catch.hpp"
 #include "support/host_cluster.hpp"
 
 #include <libraft/storage/make_backup.hpp>
 #include <libraft/storage/open_backup.hpp>
+
+#include <fstream>
+#include <iterator>
 
 namespace libraft::test::hosts {
 
@@ -29,6 +33,32 @@ TEST_CASE_METHOD(HostCluster, "hosts create groups from imported states, in a ne
   CHECK(restore({5}, {}) == errc::invalid_argument);
   CHECK(reason.starts_with("the cluster has a group 5 already"));
   CHECK(count_up(*running[3], 5) == "3");
+}
+
+TEST_CASE_METHOD(HostCluster, "a group from a backup below the floor rises to the floor, also against a hold") {
+  Counter empty;
+  const std::string path = folder / "old.backup";
+  REQUIRE(make_backup(empty, path, {.group = {5}}));
+  BackupInfo info = verify_backup(*open_backup(path).value()).value();
+  CHECK(info.snapshot.configuration.value.versions.cluster == kOldestClusterVersion);
+  std::ifstream made(path, std::ios::binary);
+  made.seekg(static_cast<std::streamoff>(info.size - info.snapshot.size));
+  const std::string state(std::istreambuf_iterator<char>(made), {});
+  info.snapshot.configuration.value.versions.cluster = 6;
+  std::ofstream(path, std::ios::binary) << storage::head_of_backup(info.source, info.snapshot) << state;
+
+  for (const Peer& peer : peers) {
+    HostSetup setup = setup_of(peer.id.value);
+    setup.adjust = [usual = setup.adjust](NodeOptions& options) {
+      usual(options);
+      options.hold_versions = true;
+    };
+    start(std::move(setup));
+  }
+  REQUIRE_FALSE(running[1]->placement().restore(*open_backup(path).value()));
+  CHECK(routed_count(*running[2], 5) == "1");
+  CHECK(count_up(*running[3], 5) == "2");
+  CHECK(running[3]->group({5})->status().versions.cluster == kOldestClusterVersion);
 }
 
 }  // namespace libraft::test::hosts

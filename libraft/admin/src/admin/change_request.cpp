@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <set>
+#include <span>
 #include <utility>
 
 namespace libraft::admin {
@@ -54,8 +55,9 @@ void ChangeRequest::allow_only(const http::json::Value& object, std::initializer
   if (object.object() == nullptr) return;
   for (const http::json::Member& member : *object.object()) {
     if (std::find(fields.begin(), fields.end(), member.name) != fields.end()) continue;
-    const std::string known = fields.size() == 0 ? "This request has no fields."
-                                                 : fmt::format("The known ones are: {}.", fmt::join(fields, ", "));
+    const std::string known = fields.size() == 0
+                                  ? "This request has no fields."
+                                  : fmt::format("The known ones are: {}.", fmt::join(std::span(fields), ", "));
     return refuse("bad_json", fmt::format("The field {} is unknown. {}", in_quotes(member.name), known));
   }
 }

@@ -50,7 +50,7 @@ class LIBRAFT_EXPORT HostCluster final : private routing::Channel::Listener, pri
   };
 
   explicit HostCluster(LocalGroups& local) : local_(local), host_(local) {}
-  virtual ~HostCluster();
+  ~HostCluster();
   HostCluster(const HostCluster&) = delete;
   HostCluster& operator=(const HostCluster&) = delete;
 

@@ -17,7 +17,7 @@ namespace libraft::hosting {
 class LIBRAFT_EXPORT PlacementHost final : public placement::Host {
  public:
   explicit PlacementHost(LocalGroups& local) : local_(local) {}
-  virtual ~PlacementHost() = default;
+  ~PlacementHost() = default;
   PlacementHost(const PlacementHost&) = delete;
   PlacementHost& operator=(const PlacementHost&) = delete;
 
