@@ -20,6 +20,9 @@
 
 namespace libraft::http::test {
 
+using readable::test::RawClient;
+using readable::test::RawReply;
+
 inline constexpr std::size_t kBodyMax = 100'000;
 
 inline std::shared_ptr<const ConnectionLimits> limits(const ConnectionLimits& changed) {

@@ -19,6 +19,7 @@ using namespace std::string_literals;
 using libraft::http::test::EchoServer;
 using libraft::http::test::Gate;
 using libraft::http::test::kBodyMax;
+using libraft::http::test::limits;
 using libraft::http::test::put;
 using libraft::http::test::quick_options;
 using libraft::http::test::RawClient;

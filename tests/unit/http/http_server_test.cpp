@@ -237,7 +237,7 @@ TEST_CASE("HttpServer answers 500 if a handler throws, without the message") {
 
 TEST_CASE("HttpServer::start fails if the port is in use") {
   HttpServerOptions options = quick_options();
-  options.address = libraft::http::test::own_address();
+  options.address = libraft::readable::test::own_address();
   EchoServer first(options);
   options.port = first.server.port();
   HttpServer second(options);

@@ -12,7 +12,7 @@ namespace {
 
 using libraft::NodeId;
 using libraft::Peer;
-using libraft::http::test::own_address;
+using libraft::readable::test::own_address;
 
 constexpr std::uint16_t kFirstPort = 7100;
 

@@ -9,7 +9,7 @@
 namespace {
 
 using namespace libraft::http;
-using libraft::http::test::RawClient;
+using libraft::readable::test::RawClient;
 
 TEST_CASE("a server with an HttpTransport serves messages and the paths of the program") {
   HttpServer server(libraft::http_transport_server("127.0.0.1", 0));

@@ -30,6 +30,7 @@ using libraft::PeerEvent;
 using libraft::RequestVote;
 using libraft::RequestVoteReply;
 using libraft::Term;
+using libraft::readable::test::own_address;
 using std::chrono::milliseconds;
 
 constexpr libraft::ClusterId kCluster{77};
@@ -104,7 +105,7 @@ std::shared_ptr<NodeNames> names_of(const std::string& self) {
 // A node without a core: it only has names, a transport, a port and an inbox.
 struct Node {
   explicit Node(const std::string& name, PeerTimeouts timeouts = {}, std::uint16_t port = 0,
-                const std::string& address = test::own_address())
+                const std::string& address = own_address())
       : id(node_id_of(name)),
         names(names_of(name)),
         server(libraft::http_transport_server(address, port)),
@@ -118,7 +119,7 @@ struct Node {
   }
 
   std::string url() const { return url_of(server.port()); }
-  static std::string url_of(std::uint16_t port) { return "http://" + test::own_address() + ":" + std::to_string(port); }
+  static std::string url_of(std::uint16_t port) { return "http://" + own_address() + ":" + std::to_string(port); }
   Message request_to(const Node& other, libraft::MessageBody body) const {
     return request_to(other.id, std::move(body));
   }

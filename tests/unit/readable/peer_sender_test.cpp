@@ -67,7 +67,7 @@ class SlowHost final : public PeerSenderHost {
 
 TEST_CASE("PeerSender reports changes of reachability in order") {
   HttpServerOptions options;
-  options.address = libraft::http::test::own_address();
+  options.address = libraft::readable::test::own_address();
   {
     HttpServer before(options);
     REQUIRE_FALSE(before.start());
