@@ -1,9 +1,9 @@
-// JSON files and messages state the oldest version that can express them, so that 0.1.0 refuses what it would misread.
+// JSON files and messages state the oldest version that can express them, as those of release 0.13.0 do.
+#include "codec/old_versions.hpp"
 #include "http_transport/message_json.hpp"
 #include "json_storage_fixture.hpp"
 
 #include <string>
-#include <variant>
 #include <vector>
 
 namespace libraft::readable::test {
@@ -12,10 +12,10 @@ namespace {
 Configuration members_in_version(std::uint32_t version) {
   Configuration members;
   members.voters = {{{1}, "a", {7}}};
-  if (version == kBaseClusterVersion) return members;
+  if (version == kUnsetClusterVersion) return members;
   members.versions = {version, 5};
   members.addresses = {{{1}}, {{2}, {3}}};
-  if (version < kJoinersClusterVersion) return members;
+  if (version < codec::kAttributesVersion) return members;
   members.learners = {{{4}, "b"}};
   members.goal = Membership{members.learners, {}};
   members.joiners = {{4}};
@@ -24,7 +24,7 @@ Configuration members_in_version(std::uint32_t version) {
 }
 
 TEST_CASE("a JSON message has the version of the configuration in it, and carries all of that configuration") {
-  const std::uint32_t version = GENERATE(2u, 3u, 4u, 7u);
+  const std::uint32_t version = GENERATE(2u, 3u, 4u, 7u, kOldestClusterVersion, kNewestClusterVersion);
   SnapshotMeta meta;
   meta.configuration.value = members_in_version(version);
   const Entries entries({noop(1, 1), configuration(2, 1, meta.configuration.value)});
@@ -34,7 +34,7 @@ TEST_CASE("a JSON message has the version of the configuration in it, and carrie
     wire.message = {{{1}, {}, {1}, {2}, {}, {}}, body};
     const std::string text = write_message(wire, NodeNames()).value_or("");
     CHECK(text.starts_with("{\"version\":" + std::to_string(version) + ","));
-    CHECK(std::get<WireMessage>(read_request(path_of(body), text)).message == wire.message);
+    CHECK(read_request(path_of(body), text).value().message == wire.message);
   }
 }
 
@@ -44,11 +44,10 @@ TEST_CASE("a JSON message with a note has version 4, and the note in base64") {
   const std::string text = write_message(wire, NodeNames()).value_or("");
   CHECK(text.starts_with(R"({"version":4,)"));
   CHECK(text.ends_with(R"(,"note":"aGk="})"));
-  const auto refusal_of = [](const std::string& body) {
-    return std::get<MessageRefused>(read_request("/raft/readindex", body)).sentence;
-  };
-  CHECK(refusal_of(R"({"version":3)" + text.substr(text.find(','))) == "`note` needs a newer `version`");
-  CHECK(refusal_of(text.substr(0, text.size() - 3) + "\"}") == "`note` is not base64");
+  CHECK(read_request("/raft/readindex", text).value().message == wire.message);
+  const auto cut = read_request("/raft/readindex", text.substr(0, text.size() - 3) + "\"}");
+  REQUIRE_FALSE(cut);
+  CHECK(cut.error().sentence == "`note` is not base64");
 }
 
 TEST_CASE("json storage: raft_state.json has the format of a cluster version from its first entry on") {
@@ -57,7 +56,7 @@ TEST_CASE("json storage: raft_state.json has the format of a cluster version fro
   REQUIRE(storage->open());
   REQUIRE_FALSE(storage->format({{1}, {}, {1}, {7}}, members_in_version(2)));
   std::uint64_t index = 0;
-  for (const std::uint32_t version : {2u, 3u, 4u}) {
+  for (const std::uint32_t version : {2u, 3u, 4u, kOldestClusterVersion, kNewestClusterVersion}) {
     const std::vector<Entry> entries{configuration(++index, 1, members_in_version(version))};
     REQUIRE_FALSE(storage->write({HardState{{2 * index}, {}}, {}, {}, entries}));
     storage->close();
