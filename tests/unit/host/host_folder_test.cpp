@@ -35,8 +35,7 @@ TEST_CASE_METHOD(HostCluster, "hosts that all start with a damaged log repair th
       start(std::move(setup));
     }
   };
-  // The first entry begins an aligned segment.
-  const auto segment_of = [this](int id) { return folder / (std::to_string(id) + "/log/0000000000000002.wal"); };
+  const auto segment_of = [this](int id) { return folder / (std::to_string(id) + "/log/0000000000000001.wal"); };
   start_hosts();
   create_on_all(range(1, 12));
   for (std::uint64_t group = 1; group <= 12; ++group) {
@@ -66,7 +65,7 @@ TEST_CASE_METHOD(HostCluster, "a host that starts with a damaged placement joins
   REQUIRE(comes_true([&] { return !running[1]->groups().empty(); }));
   REQUIRE(count_up(*running[1], 1) == "1");
   running = {};
-  const std::string segment = folder / "3/placement/0000000000000002.wal";
+  const std::string segment = folder / "3/placement/0000000000000001.wal";
   damage_text(segment, peers.front().address);  // in the header, which the node can rebuild alone
   damage_text(segment, peers.front().address);  // in the first entry
 
