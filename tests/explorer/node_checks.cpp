@@ -56,7 +56,9 @@ void NodeModel::check_core(Outcome& outcome) const {
   report(outcome, status.log_last == LogId{{last}, {log_.term_at(last)}}, "iS8: the core's log is what it had written");
   report(outcome, status.applied <= status.commit && status.commit <= status.log_last.index,
          "iS8: applied <= commit <= last");
-  report(outcome, core().configuration().value == configuration_of(shape_, id_, log_),
+  Configuration members = core().configuration().value;
+  members.addresses = {};  // a packed log has no addresses
+  report(outcome, members == configuration_of(shape_, id_, log_),
          "iS10: the members are those of the newest configuration in the log");
   report(outcome, status.role != Role::leader || disk_.hard_state == HardState{status.term, shape_.id_of(id_.value)},
          "iD2: a leader's own vote is durable");

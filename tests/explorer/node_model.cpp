@@ -62,6 +62,7 @@ const NodeOptions& options_of(const Shape& shape) {
       options.snapshot_after_bytes = 0;
       options.pre_vote = (i & 1) != 0;
       options.torn_write_patience = (i & 2) != 0 ? kPatienceTicks * kTick : Duration::max();
+      each.at(i).compare_interval = Duration::max();  // the model has no state machine to compare
       if ((i & 4) != 0) each.at(i).sleep_interval = 2 * kTick;
     }
     return each;

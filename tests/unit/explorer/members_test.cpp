@@ -44,11 +44,13 @@ TEST_CASE("a packed log keeps the configurations of a change") {
   const std::vector<Peer> old_voters{{{1}, {}}, {{2}, {}}};
   const std::vector<Peer> new_voters{{{3}, {}}};
   const Membership goal{new_voters, {}};
-  CHECK(configuration_of(shape, {1}, kOld) == Configuration{old_voters, {}, {}, {}, {}});
+  const Versions versions{kOldestClusterVersion, 0};
+  CHECK(configuration_of(shape, {1}, kOld) == Configuration{old_voters, {}, {}, {}, {}, versions});
   CHECK(configuration_of(shape, {3}, kOld) == Configuration{});
-  CHECK(configuration_of(shape, {3}, kGoal) == Configuration{old_voters, {}, new_voters, goal, {}});
-  CHECK(configuration_of(shape, {3}, kJoint) == Configuration{new_voters, old_voters, {}, goal, {}});
-  CHECK(configuration_of(shape, {3}, kChanged) == Configuration{new_voters, {}, {}, {}, {}});
+  CHECK(configuration_of(shape, {3}, kGoal) ==
+        Configuration{old_voters, {}, new_voters, goal, {}, versions, {}, {{3}}});
+  CHECK(configuration_of(shape, {3}, kJoint) == Configuration{new_voters, old_voters, {}, goal, {}, versions});
+  CHECK(configuration_of(shape, {3}, kChanged) == Configuration{new_voters, {}, {}, {}, {}, versions});
 }
 
 TEST_CASE("a joint quorum is a majority of the old and of the new voters") {

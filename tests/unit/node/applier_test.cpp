@@ -57,7 +57,7 @@ struct ApplierFixture : PartFixture {
   node::SessionMachine machine{list, 0};
   std::unique_ptr<Storage> storage = memory_storage();
   const base::NodeSettings options = make_options();
-  node::Applier applier{options, machine, *storage, runtime, LogId{}, {told, reporter}};
+  node::Applier applier{options, machine, *storage, runtime, LogId{}, {told, reporter, {CoreStart{}.versions, {}}}};
 };
 
 }  // namespace

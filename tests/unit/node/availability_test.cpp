@@ -7,10 +7,10 @@
 namespace libraft::test::availability {
 namespace {
 
-/// Three voters with the newest versions, of which node 1 leads.
+/// Three voters, of which node 1 leads.
 struct LedByFirst {
   explicit LedByFirst(const std::function<void(base::NodeSettings&)>& adjust = {})
-      : world(3, [&adjust](NodeOptions& options) {
+      : world(3, [&adjust](base::NodeSettings& options) {
           options.bootstrap->attributes = {{{1}, 2}};
           if (adjust) adjust(options);
         }) {

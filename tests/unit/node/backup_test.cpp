@@ -78,7 +78,7 @@ TEST_CASE("without a majority, only a local backup succeeds") {
   world.write({"one"});
   for (int i = 0; i < 2; ++i) world.follower_of(survivor).crash();
   world.pass(5s);
-  CHECK(back_up(world, survivor)->error == errc::not_leader);
+  CHECK(back_up(world, survivor)->error == errc::no_leader);
   BackupOptions local;
   local.consistency = Consistency::local;
   CHECK(back_up(world, survivor, local)->value.info().snapshot.last.index == survivor.status().applied);

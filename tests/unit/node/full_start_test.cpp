@@ -17,6 +17,11 @@ namespace {
 
 constexpr std::uint64_t kUnlimited = testkit::FaultFileSystem::kUnlimited;
 
+/// Returns a command whose repair does not fit into the space that a log has reserved.
+std::string beyond_a_segment(const std::string& text) {
+  return text + std::string(32u << 10, '.');
+}
+
 /// Each node has a wal_storage, or a shared log of its own.
 struct World : WalWorld {
   World(std::uint64_t voters, bool is_shared, const std::function<void(base::NodeSettings&)>& adjust = {})
@@ -95,7 +100,8 @@ TEST_CASE("a stop or no_space_max ends a start that waits for space") {
 TEST_CASE("a node that starts with damage waits for space to repair it") {
   World world(3, GENERATE(false, true));
   Member& full = world.follower_of(world.start());
-  world.write({"first", "second", "third"});
+  const std::string second = beyond_a_segment("second");
+  world.write({"first", second.c_str(), "third"});
   full.crash();
   world.flip(full, ".wal", "second");
   world.disk(full).set_full();
@@ -107,7 +113,7 @@ TEST_CASE("a node that starts with damage waits for space to repair it") {
   }
   world.write({"fourth"});
   world.make_room(full);
-  CHECK(world.all_reach({"first", "second", "third", "fourth"}));
+  CHECK(world.all_reach({"first", second, "third", "fourth"}));
   CHECK(full.node->metrics().damage_found == 1);
   CHECK(full.node->metrics().repairs == 1);
 }
@@ -129,7 +135,8 @@ TEST_CASE("a node keeps the only intact copy in its state machine until there is
 TEST_CASE("a node does not format the folder that has lost its data during the wait") {
   World world(3, GENERATE(false, true));
   Member& full = world.follower_of(world.start());
-  world.write({"first", "second", "third"});
+  const std::string second = beyond_a_segment("second");
+  world.write({"first", second.c_str(), "third"});
   full.crash();
   world.flip(full, ".wal", "second");
   world.disk(full).set_full();

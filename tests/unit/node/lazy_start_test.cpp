@@ -32,7 +32,7 @@ class LazyWorld : private LazyPlaces, public WalWorld {
  public:
   LazyWorld(std::uint64_t voters, LogKind log, ListKind kind,
             const std::function<void(base::NodeSettings&)>& adjust = {})
-      : WalWorld(voters, [&](NodeOptions& options) {
+      : WalWorld(voters, [&](base::NodeSettings& options) {
           options.scrub_pause = 1h;
           if (adjust) adjust(options);
         }) {

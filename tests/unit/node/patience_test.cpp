@@ -19,7 +19,7 @@ struct LastCopy {
           options.core.trailing_entries = options.core.trailing_entries_for_followers_max = 0;
           options.snapshot_chunk_bytes = 1;
         }) {
-    for (std::uint64_t id = 1; is_shared && id <= voters; ++id) use_shared_log(world[id]);
+    for (std::uint64_t id = 1; id <= voters; ++id) use_one_segment(world[id], is_shared);
     holder = &world.start();
     world.write({"first", "second"});
     world.take_snapshots();
@@ -38,8 +38,10 @@ struct LastCopy {
     holder->crash();
   }
 
-  void use_shared_log(Member& member) {
-    member.wrap_storage = [files = &world.disk(member)](const std::unique_ptr<Storage>&) {
+  /// The superblock would vouch for the first write of a new segment.
+  void use_one_segment(Member& member, bool is_shared) {
+    member.wrap_storage = [files = &world.disk(member), is_shared](const std::unique_ptr<Storage>&) {
+      if (!is_shared) return wal_storage("/data", {.files = files, .segment_bytes = 1u << 20});
       const auto log = storage::shared::hosted_log(
           "/data", {.files = files, .segment_bytes = 1u << 20, .memo_keeps_suspicion = true}, {.has_thread = false});
       static_cast<void>(log->open());  // the storage reports an error

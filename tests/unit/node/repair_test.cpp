@@ -1,4 +1,5 @@
 // Whole nodes that repair their storage from their peers and from their own state.
+#include "filtered_transport.hpp"
 #include "wal_world.hpp"
 
 namespace libraft::test {
@@ -101,6 +102,11 @@ TEST_CASE("a damaged node does not help to elect a leader that lacks its entries
 
 TEST_CASE("a node with a torn write waits for a voter that repairs a newer log") {
   WalWorld world(3);
+  for (const std::uint64_t id : {1u, 2u, 3u}) {
+    world[id].wrap_storage = [files = &world.disk(world[id])](const std::unique_ptr<Storage>&) {
+      return wal_storage("/data", {.files = files, .segment_bytes = 1u << 20});
+    };
+  }
   Member& leader = world.start();
   world.write({"first", "second"});
   Member& behind = world.follower_of(leader);
@@ -114,7 +120,7 @@ TEST_CASE("a node with a torn write waits for a voter that repairs a newer log")
   world.pass(50ms);
   world.stop_all();
   // An intact padding record would show that no later write had begun.
-  const std::string segment = "/data/0000000000000002.wal";
+  const std::string segment = "/data/0000000000000001.wal";
   const std::size_t third_at = world.disk(torn).contents(segment).value_or("").find("third");
   REQUIRE(world.disk(torn).overwrite(segment, third_at, std::string(100, '?')));
   world.flip(leader, ".wal", "stranded");
@@ -391,10 +397,15 @@ TEST_CASE("a node under repair tells a leader of an older term about its own ter
   world.flip(damaged, ".wal", "second");
   REQUIRE(leader.leads());
   REQUIRE(leader.status().term < ahead);
+  bool may_fetch = false;
+  filter(damaged, [&](const Message& message) { return may_fetch || !carries<rpc::EntriesWanted>(message); });
   world.restart(damaged);
+  CHECK(world.run_until([&] { return leader.status().term >= ahead; }));
   REQUIRE_FALSE(damaged.status().repair.empty());
+  may_fetch = true;
   CHECK(world.all_reach(three_commands()));
   CHECK(world.elect().status().term > ahead);
+  world.stop_all();
 }
 
 TEST_CASE("a node stops while it waits for a repair, and changes nothing") {

@@ -174,7 +174,7 @@ TEST_CASE("the limit of the transport applies to commands") {
   LocalNetworkOptions small;
   small.limits.message_bytes_max = 50;
   world.network = LocalNetwork(small);
-  NodeOptions options;
+  base::NodeSettings options;
   options.bootstrap.emplace();
   options.bootstrap->voters.push_back({NodeId{1}, {}});
   Member& node = world.add(NodeId{1}, options);

@@ -8,11 +8,12 @@ namespace libraft::test::shared_log_nodes {
 namespace {
 
 /// Each node has a log of its own, which ends with its storage.
-void use_shared_logs(WalWorld& world) {
+void use_shared_logs(WalWorld& world, std::uint64_t segment_bytes = 4096) {
   for (std::uint64_t id = 1; id <= 3; ++id) {
-    world[id].wrap_storage = [files = &world.disk(world[id])](const std::unique_ptr<Storage>&) {
+    world[id].wrap_storage = [files = &world.disk(world[id]), segment_bytes](const std::unique_ptr<Storage>&) {
       const auto log = storage::shared::hosted_log(
-          "/data", {.files = files, .segment_bytes = 4096, .memo_keeps_suspicion = true}, {.has_thread = false});
+          "/data", {.files = files, .segment_bytes = segment_bytes, .memo_keeps_suspicion = true},
+          {.has_thread = false});
       static_cast<void>(log->open());  // the storage reports an error
       return log->storage(GroupId{});
     };
@@ -82,7 +83,7 @@ TEST_CASE("a node does not fail if its shared log finds damage between the openi
 
 TEST_CASE("nodes that all start with damage at different places of their shared logs lose nothing") {
   WalWorld world(3);
-  use_shared_logs(world);
+  use_shared_logs(world, 1u << 20);  // the cleaner would copy the entries of a full segment into one record
   world.start();
   world.write({"first", "second", "third", "fourth"});
   const Term term = world[1].status().term;

@@ -1,4 +1,5 @@
 // Idle groups that sleep, and all the ways in which they must wake.
+#include "codec/rpc_codec.hpp"
 #include "node_world.hpp"
 #include "storage/forwarding_storage.hpp"
 #include "support/catch.hpp"
@@ -97,11 +98,18 @@ struct Puppet {
     node.crash();
     node.wrap_transport = [this](const std::unique_ptr<Transport>&) { return std::make_unique<WireTransport>(wire); };
     world.create_and_start(node);
-    world.run();
+    REQUIRE(world.run_until([this] { return wire.sent.size() == 2; }, 200ms));
+    // After a restart, a node follows only members that have seen this start.
+    for (const Message& request : std::exchange(wire.sent, {})) {
+      const auto own = std::get<rpc::Handshake>(codec::unpack(request).rpcs.at(0).body);
+      const rpc::Handshake seen{{}, {{node.id, request.route.from_incarnation, own.starts.back()}}, true, {}};
+      receive(request.route.to, ReadIndexReply{}, codec::pack(rpc::reply_to({}, {}, seen)).note);
+    }
   }
-  void receive(NodeId from, MessageBody body) {
+  void receive(NodeId from, MessageBody body, Bytes note = {}) {
     Message message{{node.options.cluster, {}, from, node.id, world[from.value].status().identity.incarnation, {}},
-                    std::move(body)};
+                    std::move(body),
+                    std::move(note)};
     wire.sink->receive({&message, 1});
     world.run();
   }
@@ -114,7 +122,6 @@ struct Puppet {
   NodeWorld world{3, [](NodeOptions& options) {
                     options.sleep_interval = 60s;
                     options.preferred_leader = NodeId{1};
-                    options.hold_versions = true;
                   }};
   Member& node;
   LogId last;

@@ -22,7 +22,7 @@ void stamp_and_sleep(NodeOptions& options) {
 /// Node 1 leads at first, and all clocks are right.
 class Clocked {
  public:
-  Clocked(std::uint64_t voters, const std::function<void(base::NodeSettings&)>& adjust) : world(voters, adjust) {
+  Clocked(std::uint64_t voters, const std::function<void(base::NodeSettings&)>& adjust = {}) : world(voters, adjust) {
     for (std::uint64_t id = 1; id <= voters; ++id) {
       filter(world[id], [this](const Message& message) { return passes(message); });
       start(id);

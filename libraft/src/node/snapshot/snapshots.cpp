@@ -1,6 +1,7 @@
 #include "node/snapshot/snapshots.hpp"
 
 #include "base/exception_text.hpp"
+#include "node/state/replay_rules.hpp"
 #include "node/state/saved_state.hpp"
 #include "node/state/snapshot_trailer.hpp"
 #include "protocol/envelope.hpp"
