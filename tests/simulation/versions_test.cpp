@@ -16,7 +16,7 @@ namespace libraft::testkit::placed {
 namespace {
 
 SimulateOptions short_runs_with(std::vector<std::string> faults) {
-  return {.seeds = 4, .jobs = 1, .seconds = 2, .faults = std::move(faults), .shrink = false};
+  return {.seeds = 4, .jobs = 1, .faults = std::move(faults), .seconds = 2, .shrink = false};
 }
 
 struct FloorStorage final : test::ForwardingStorage {

@@ -98,7 +98,8 @@ void write_old_data(const Service& service, Cluster& cluster, Clients& clients, 
     const std::uint64_t length = rank == 0 ? log.size() : random.between(rank < majority ? committed : 0, log.size());
     WriteBatch batch;
     batch.hard_state = HardState{kOldTerm, voters.front()->id};
-    batch.entries = std::vector(log.begin(), log.begin() + static_cast<std::ptrdiff_t>(length));
+    const std::vector<Entry> entries(log.begin(), log.begin() + static_cast<std::ptrdiff_t>(length));
+    batch.entries = entries;
     const std::unique_ptr<Storage> storage = offline_storage_of(simulation, voter.id);
     const auto state = store(*storage, {options.cluster, options.group, voter.id, voter.incarnation}, genesis, batch);
     if (!state) {
