@@ -12,7 +12,7 @@ from harness import wal
 
 pytestmark = pytest.mark.label("unit")
 
-# tests/unit/storage/wal_storage_test.cpp writes the same file.
+# A packed segment, as older releases wrote it. tests/unit/storage/wal_storage_test.cpp has the same records.
 SEGMENT = base64.b64decode("""
 bcGC/6nhaHsAAAAAAAAAAJEAAABAAYYiAAAAAAAAAAABAAAAAAAAAAIAAAAAAAAABwAAAAAAAAAAAAAAAAAAAAEAAAAAAAAAEQAA
 AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA

@@ -51,7 +51,6 @@ def test_an_append_sends_no_acknowledged_write_to_the_device_again_although_bloc
         node = cluster.create(1, storage="wal", env={"RAFT_SNAPSHOT_THRESHOLD": "1000"})[0]
         node.data_root = volume.folder
         cluster.start_nodes([node])
-        wait_until(lambda: node.status().get("clusterVersion", 0) >= 7, "the node pads its writes")
         for number in range(3):
             value = f"acknowledged-{number}"
             cluster.write("key", value)

@@ -35,6 +35,7 @@ class PausingTransport final : public Transport, MessageSink {
   ~PausingTransport() override { stop(); }
 
   [[nodiscard]] TransportLimits limits() const override { return network_->limits(); }
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return network_->newest_cluster_version(); }
 
   [[nodiscard]] std::error_code start(const Identity& self, MessageSink& sink) override {
     self_ = self;

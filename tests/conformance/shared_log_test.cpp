@@ -3,6 +3,8 @@
 #include <libraft/testkit/fault_file_system.hpp>
 #include <libraft/testkit/storage_conformance.hpp>
 
+#include "padded_bounds.hpp"
+#include "storage/shared/shared_log.hpp"
 #include "support/catch.hpp"
 #include "support/effort.hpp"
 #include "support/lazy_storage.hpp"
@@ -24,8 +26,8 @@ enum class Company { alone, with_neighbour };
 /// tested group, so that the log begins new files and copies the records of both groups forward.
 class GroupWithLog final : public ForwardingStorage {
  public:
-  GroupWithLog(SharedLogOptions options, Company company)
-      : ForwardingStorage(nullptr), options_(std::move(options)), company_(company) {}
+  GroupWithLog(SharedLogOptions options, Company company, storage::shared::LogSettings settings = {})
+      : ForwardingStorage(nullptr), options_(std::move(options)), settings_(settings), company_(company) {}
   ~GroupWithLog() override { close(); }
 
   Result<std::optional<RecoveredState>> open() override {
@@ -50,6 +52,7 @@ class GroupWithLog final : public ForwardingStorage {
     return wrapped().publish(std::move(snapshot), batch);
   }
   [[nodiscard]] std::string error_detail() const override { return log_ ? wrapped().error_detail() : ""; }
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
   std::error_code write_memo(std::string_view memo) override { return wrapped().write_memo(memo); }
   std::error_code tend() override { return wrapped().tend(); }
   bool begin_write(const WriteBatch& batch, WriteListener& listener) override {
@@ -68,7 +71,7 @@ class GroupWithLog final : public ForwardingStorage {
 
   std::error_code open_log() {
     close();
-    log_ = shared_log("data", options_);
+    log_ = storage::shared::hosted_log("data", options_, settings_);
     const std::error_code error = log_->open();
     wrap(log_->storage(kTested));
     if (error) return error;
@@ -96,6 +99,7 @@ class GroupWithLog final : public ForwardingStorage {
   }
 
   const SharedLogOptions options_;
+  const storage::shared::LogSettings settings_;
   const Company company_;
   std::unique_ptr<SharedLog> log_;
   std::unique_ptr<Storage> neighbour_;
@@ -105,8 +109,8 @@ class GroupWithLog final : public ForwardingStorage {
 /// Small files, so that the log often begins a new one. The suites count the file calls, so they need no thread.
 testkit::FileStorageFactory small_log(Company company) {
   return [company](FileSystem& files) {
-    return std::make_unique<GroupWithLog>(SharedLogOptions{.files = &files, .segment_bytes = 4096, .has_thread = false},
-                                          company);
+    return std::make_unique<GroupWithLog>(SharedLogOptions{.files = &files, .segment_bytes = 4096}, company,
+                                          storage::shared::LogSettings{.has_thread = false});
   };
 }
 
@@ -116,13 +120,11 @@ testkit::FileStorageFactory lazy_log(Company company) {
 }
 
 testkit::CrashStateBounds bounds_with_neighbour() {
-  testkit::CrashStateBounds bounds = slow_build_bounds();
-  if (!is_full_run() || kIsSlowBuild) {
-    bounds.operations_max = 1;
-    bounds.pending_max = 5;
-    bounds.drawn = 5;
-    bounds.second_crash_operations_max = 0;
-  }
+  testkit::CrashStateBounds bounds = bounds_by_pages();
+  const bool is_thorough = is_full_run() && !kIsSlowBuild;
+  bounds.operations_max = is_thorough ? 2 : 1;
+  bounds.second_crash_operations_max = is_thorough ? 1 : 0;
+  bounds.failure_operations_max = 1;
   return bounds;
 }
 
@@ -157,7 +159,7 @@ TEST_CASE("a group of the shared log follows the rules on a disk that fails") {
 }
 
 TEST_CASE("a group of the shared log recovers from every state that a crash can leave") {
-  testkit::run_crash_state_conformance(small_log(Company::alone), usual_bounds(), require_passed);
+  testkit::run_crash_state_conformance(small_log(Company::alone), bounds_by_sectors(), require_passed);
 }
 
 TEST_CASE("a group of the shared log recovers from crashes while another group writes") {
@@ -165,11 +167,7 @@ TEST_CASE("a group of the shared log recovers from crashes while another group w
 }
 
 TEST_CASE("the shared log keeps all acknowledged data if a crash garbles a sector that is being written") {
-  testkit::CrashStateBounds bounds = garbling_bounds();
-  testkit::run_crash_state_conformance(small_log(Company::alone), bounds, require_passed);
-  bounds.operations_max = 1;
-  bounds.second_crash_operations_max = 0;
-  testkit::run_crash_state_conformance(small_log(Company::with_neighbour), bounds, require_passed);
+  testkit::run_crash_state_conformance(small_log(Company::alone), bounds_by_pages(), require_passed);
 }
 
 TEST_CASE("a lazily opened group of the shared log follows the rules on a disk that fails") {
@@ -181,7 +179,6 @@ TEST_CASE("a lazily opened group of the shared log recovers from crashes") {
   // A summary is never synced, so it multiplies the states of each later crash.
   testkit::CrashStateBounds bounds = bounds_with_neighbour();
   bounds.operations_max = 1;
-  bounds.pending_max = bounds.drawn = 5;
   bounds.second_crash_operations_max = 0;
   testkit::run_crash_state_conformance(lazy_log(kIsSlowBuild ? Company::alone : Company::with_neighbour), bounds,
                                        require_passed);

@@ -2,6 +2,7 @@
 #include <libraft/storage/wal_storage.hpp>
 #include <libraft/testkit/storage_conformance.hpp>
 
+#include "padded_bounds.hpp"
 #include "support/catch.hpp"
 #include "support/effort.hpp"
 #include "support/lazy_storage.hpp"
@@ -30,11 +31,11 @@ TEST_CASE("the durable storage follows the rules on a disk that fails") {
 }
 
 TEST_CASE("the durable storage recovers from every state that a crash can leave") {
-  testkit::run_crash_state_conformance(small_wal, usual_bounds(), require_passed);
+  testkit::run_crash_state_conformance(small_wal, bounds_by_sectors(), require_passed);
 }
 
 TEST_CASE("the durable storage keeps all acknowledged data if a crash garbles a sector that is being written") {
-  testkit::run_crash_state_conformance(GENERATE(&small_wal, &lazy_wal), garbling_bounds(), require_passed);
+  testkit::run_crash_state_conformance(GENERATE(&small_wal, &lazy_wal), bounds_by_pages(), require_passed);
 }
 
 TEST_CASE("the lazily opened durable storage follows the rules on a disk that fails") {
@@ -42,7 +43,7 @@ TEST_CASE("the lazily opened durable storage follows the rules on a disk that fa
 }
 
 TEST_CASE("the lazily opened durable storage recovers from every state that a crash can leave") {
-  testkit::run_crash_state_conformance(lazy_wal, usual_bounds(), require_passed);
+  testkit::run_crash_state_conformance(lazy_wal, bounds_by_sectors(), require_passed);
 }
 
 }  // namespace libraft::test

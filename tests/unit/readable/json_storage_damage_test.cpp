@@ -341,7 +341,7 @@ TEST_CASE("json storage: files with another format are refused with unsupported_
   (void)node->reopen();
   REQUIRE_FALSE(publish(*node->storage, meta_of(4, 1, "s"), "s", {}));
   node->close_without_mark();
-  const std::string format = GENERATE("0", "10");
+  const std::string format = GENERATE("0", "11");
   const auto refused = [&](const std::string& path, const std::string& member, bool is_line) {
     const std::string text = node->file(path);
     const auto seal = text.find(is_line ? ",\"checksum\"" : ",\n  \"checksum\"");
@@ -351,7 +351,7 @@ TEST_CASE("json storage: files with another format are refused with unsupported_
     const auto [error, detail] = node->refusal();
     CHECK(error == errc::unsupported_version);
     CHECK_THAT(detail, StartsWith(path) && contains_text("the file has format " + format +
-                                                         ", but this release only reads formats 1 to 9"));
+                                                         ", but this release only reads formats 1 to 10"));
   };
   SECTION("raft_state.json") {
     refused(kStatePath, "\"format\": ", false);

@@ -1,4 +1,7 @@
 #include "json_storage_fixture.hpp"
+#include "storage/forwarding_files.hpp"
+
+#include <stdexcept>
 
 namespace libraft::readable::test {
 namespace {
@@ -24,6 +27,31 @@ TEST_CASE("json storage: open returns nothing at the first start, and format cre
   CHECK_FALSE(state.snapshot);
   CHECK(node.storage->newest_snapshot().error() == errc::no_snapshot);
   CHECK(node.storage->read(LogIndex{1}, LogIndex{1}, 1).error() == errc::unavailable);
+}
+
+TEST_CASE("json storage: an exception in a write is final, and close then writes nothing") {
+  struct ThrowingFiles final : libraft::storage::ForwardingFileSystem {
+    using ForwardingFileSystem::ForwardingFileSystem;
+    std::error_code rename(const std::string& from, const std::string& to) override {
+      if (throws) throw std::runtime_error("no driver");
+      return ForwardingFileSystem::rename(from, to);
+    }
+    bool throws = false;
+  };
+  const auto node = Node::formatted();
+  node->storage->close();
+  ThrowingFiles files(node->disk);
+  const auto storage = make_storage(files);
+  REQUIRE(storage->open());
+  REQUIRE_FALSE(write_entries(*storage, commands(1, 2, 1)));
+  files.throws = true;
+  CHECK_THROWS_AS(storage->write({.hard_state = HardState{{2}, {}}}), std::runtime_error);
+  CHECK(storage->tend() == errc::io_error);
+  CHECK(storage->error_detail() == kFolder + ": an exception has ended a write: no driver");
+  const std::uint64_t calls = node->disk.calls();
+  storage->close();
+  CHECK(node->disk.calls() == calls);
+  CHECK(node->all(node->reopen()) == commands(1, 2, 1));
 }
 
 TEST_CASE("json storage: the files match the examples in docs/internals/formats.md") {

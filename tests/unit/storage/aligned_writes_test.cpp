@@ -1,7 +1,5 @@
-// From cluster version 7 on, no write of either log touches a page of an earlier one.
-#include <libraft/codec.hpp>
-#include <libraft/versions.hpp>
-
+// No write of either log touches a page of an earlier one, also if an older release has packed the log.
+#include "packed_log.hpp"
 #include "shared_log_fixture.hpp"
 #include "wal_fixture.hpp"
 
@@ -16,23 +14,15 @@ Entry command(std::uint64_t index, std::size_t bytes = 20) {
   return testkit::sample_entry(index, 1, "command " + std::to_string(index) + std::string(bytes, 'c'));
 }
 
-Entry version_entry(std::uint64_t index, std::uint32_t version) {
-  Configuration configuration = testkit::sample_configuration();
-  configuration.versions.cluster = version;
-  std::string data;
-  encode(configuration, data);
-  return {{{index}, {1}}, EntryKind::configuration, Bytes(std::move(data))};
-}
-
-/// One of the two storages. Its second segment is aligned, and has the entries 2 to 4, each in a page of its own.
+/// One of the two storages. Its only segment has the entries 1 to 4, each in a page of its own.
 struct Log {
-  explicit Log(bool shared, std::uint64_t block_bytes = kPage, std::uint64_t file_bytes = kPage)
+  explicit Log(bool shared, std::uint64_t block_bytes = kPage, std::uint64_t file_bytes = 16 * kPage)
       : is_shared(shared), segment_bytes(file_bytes) {
     disk.set_block_bytes(block_bytes);
     reopen();
     run(Do().format());
     run(Do().hard_state(1, std::nullopt).entry(command(1)));
-    run(Do().entry(version_entry(2, kAlignedWritesClusterVersion)));
+    run(Do().entry(command(2)));
     run(Do().entry(command(3)));
     run(Do().entry(command(4)));
   }
@@ -45,7 +35,7 @@ struct Log {
       storage = wal_storage("data", {.files = &disk, .segment_bytes = segment_bytes});
       return storage->open();
     }
-    log = shared_log("data", {.files = &disk, .segment_bytes = segment_bytes, .has_thread = false});
+    log = storage::shared::hosted_log("data", {.files = &disk, .segment_bytes = segment_bytes}, {.has_thread = false});
     if (const auto error = log->open()) return error;
     storage = log->storage(GroupId{1});
     return storage->open();
@@ -57,6 +47,25 @@ struct Log {
     storage.reset();
     log.reset();
   }
+  /// Leaves the files as a crash of an older release does. The marks end before entry 2.
+  void pack() {
+    stop();
+    disk.crash(0);
+    pack_log(disk);
+  }
+  /// Requires these entries after a power failure, and no suspicion.
+  void require_entries_up_to(std::uint64_t last) {
+    stop();
+    disk.crash(0);
+    const RecoveredState found = reopen();
+    REQUIRE(found.loss == LogLoss{});
+    std::vector<Entry> expected;
+    for (std::uint64_t index = 1; index <= last; ++index) expected.push_back(command(index));
+    REQUIRE(storage->read({1}, found.last.index, SIZE_MAX).value() == expected);
+  }
+  /// The format comes first. In a shared log, it follows a write with the first record alone.
+  [[nodiscard]] std::uint64_t page_of(std::uint64_t index) const { return (index + (is_shared ? 1 : 0)) * kPage; }
+
   /// Cuts the power at the sync of a write, and returns the disk with its pending sectors.
   testkit::DiskImage interrupt(const testkit::StorageCommand& step) {
     disk.power_off_after(testkit::FileCall::write_at, 1);
@@ -79,7 +88,7 @@ struct Log {
 
   const bool is_shared;
   const std::uint64_t segment_bytes;
-  const std::string path = segment_path(2);
+  const std::string path = segment_path(1);
   testkit::FaultFileSystem disk;
   std::unique_ptr<SharedLog> log;
   std::unique_ptr<Storage> storage;
@@ -113,39 +122,120 @@ TEST_CASE(
   }
 }
 
-TEST_CASE("the durable storage pads its writes from the entry on that raises the cluster version to 7") {
-  WalBench bench;
-  bench.run(Do().entry(version_entry(1, kAlignedWritesClusterVersion - 1)));
-  bench.run(Do().entry(command(2)));
-  CHECK(bench.storage->last_padding_bytes() == 0);
-  bench.run(Do().entry(version_entry(3, kAlignedWritesClusterVersion)));
-  bench.run(Do().truncate(3).entry(command(3)));
-  bench.open();
-  bench.run(Do().entry(command(4)));
-  const RecordPlace last = bench.entry_places().at(4);
-  CHECK(bench.entry_places().at(2).path == segment_path(1));
-  CHECK(last.path == segment_path(2));
-  CHECK(last.offset == 2 * kPage);
-  CHECK(bench.storage->last_padding_bytes() == kPage - last.bytes);
-  CHECK(bench.difference().empty());
+TEST_CASE("a new log is aligned from its first write on, whatever its cluster version is") {
+  Log log(GENERATE(false, true));
+  for (std::uint64_t index = 1; index <= 4; ++index) {
+    CHECK(log.disk.contents(log.path)->find(command(index).data.view()) / kPage == log.page_of(index) / kPage);
+  }
+  CHECK(log.disk.contents(segment_path(2)) == std::nullopt);
 }
 
-TEST_CASE("the first group at cluster version 7 aligns the shared log for all groups") {
-  shared_logs::Groups groups;
-  groups.open();
-  for (const std::uint64_t group : {1u, 2u}) groups.run(group, Do().format());
-  groups.run(1, Do().entry(version_entry(1, kAlignedWritesClusterVersion - 1)));
-  CHECK(groups.segments().size() == 1);
-  groups.run(1, Do().entry(version_entry(2, kAlignedWritesClusterVersion)));
-  groups.open();
-  groups.run(2, Do().entry(command(1)));
-  CHECK(groups.disk.contents(segment_path(2))->find("command 1") / kPage == 1);
-  groups.verify_after_crash();
-  groups.are_lazy = true;
-  groups.open();
-  groups.outlive_files(2);
-  groups.outlive_files(2);
-  groups.verify_after_crash();
+TEST_CASE("the durable storage reports the padding of its last write") {
+  WalBench bench;
+  bench.run(Do().entry(command(1)));
+  const RecordPlace last = bench.entry_places().at(1);
+  CHECK(last.offset == kPage);
+  CHECK(bench.storage->last_padding_bytes() == kPage - last.bytes);
+}
+
+TEST_CASE("the first write to a packed log begins an aligned segment, and never changes the packed one") {
+  Log log(GENERATE(false, true));
+  log.pack();
+  const std::string packed = log.disk.contents(log.path).value();
+  REQUIRE(packed.find("command 4") < kPage);
+  REQUIRE(log.reopen().last.index == LogIndex{4});
+  for (int i = 0; i < 2; ++i) REQUIRE_FALSE(log.storage->tend());
+  CHECK(log.disk.contents(segment_path(2)) == std::nullopt);
+  for (const std::uint64_t index : {5u, 6u}) log.run(Do().entry(command(index)));
+  CHECK(log.disk.contents(log.path) == packed);
+  CHECK(log.disk.contents(segment_path(2)).value().find("command 6") / kPage == 1);
+  log.require_entries_up_to(6);
+}
+
+TEST_CASE("a power failure at any call of the first write to a packed log loses nothing, and raises no suspicion") {
+  Log log(GENERATE(false, true));
+  log.pack();
+  const testkit::DiskImage packed = log.disk.image();
+  const testkit::StorageCommand first =
+      GENERATE(true, false) ? Do().hard_state(2, NodeId{3}).entry(command(5)) : Do().entry(command(5));
+  for (std::uint64_t attempt = 0;; ++attempt) {
+    constexpr std::uint64_t kSeeds = 12;
+    CAPTURE(log.is_shared, attempt);
+    log.stop();
+    log.disk.restore(packed);
+    log.reopen();
+    log.disk.power_off_at(log.disk.calls() + 1 + attempt / kSeeds);
+    const bool is_acknowledged = !testkit::perform(*log.storage, first);
+    const bool has_lost_power = log.disk.power_is_off();
+    log.stop();
+    const std::vector<testkit::PendingChange> pending = log.disk.pending();
+    log.disk.clear_faults();
+    log.disk.crash(attempt % kSeeds);
+    for (const testkit::PendingChange& change : pending) {
+      const bool is_garbled = attempt % 2 == 1 && change.kind == testkit::PendingChange::Kind::sector;
+      if (is_garbled) log.disk.overwrite(change.path, change.offset, "garbled");
+    }
+    const RecoveredState found = log.reopen();
+    REQUIRE(found.loss == LogLoss{});
+    if (found.last.index == LogIndex{4}) {
+      REQUIRE_FALSE(is_acknowledged);
+      log.run(first);
+    } else {
+      REQUIRE(found.hard_state == first.batch().hard_state.value_or(HardState{{1}, {}}));
+    }
+    log.require_entries_up_to(5);
+    if (!has_lost_power) break;
+  }
+}
+
+TEST_CASE("the first write to a packed log waits for the space of a new segment") {
+  Log log(GENERATE(false, true));
+  log.pack();
+  log.reopen();
+  log.disk.set_full();
+  CHECK(testkit::perform(*log.storage, Do().hard_state(2, NodeId{3}).entry(command(5))) == errc::no_space);
+  CHECK(log.reopen().hard_state == HardState{{1}, {}});
+  log.disk.set_bytes_max(testkit::FaultFileSystem::kUnlimited);
+  log.run(Do().entry(command(5)));
+  log.require_entries_up_to(5);
+}
+
+TEST_CASE("a torn write at the end of a packed log is cut off, also if the power fails during that start") {
+  Log log(GENERATE(false, true));
+  log.pack();
+  log.disk.overwrite(log.path, log.disk.contents(log.path)->find("command 4"), "#");
+  const testkit::DiskImage torn = log.disk.image();
+  for (std::uint64_t call = 1;; ++call) {
+    CAPTURE(log.is_shared, call);
+    log.stop();
+    log.disk.restore(torn);
+    log.disk.power_off_at(log.disk.calls() + call);
+    const bool has_opened = log.try_open() && !log.disk.power_is_off();
+    log.stop();
+    log.disk.clear_faults();
+    log.disk.crash(call);
+    const RecoveredState found = log.reopen();
+    REQUIRE(found.last.index == LogIndex{3});
+    REQUIRE(found.loss.is_suspected);
+    REQUIRE_FALSE(log.disk.contents(log.path)->contains("#ommand"));
+    log.run(Do().entry(command(4)));
+    log.require_entries_up_to(4);
+    if (has_opened) break;
+  }
+}
+
+TEST_CASE("a start makes the last write of a packed log durable, although its sync has failed") {
+  Log log(GENERATE(false, true));
+  log.pack();
+  const std::string packed = log.disk.contents(log.path).value();
+  const std::size_t at = packed.find("command 4");
+  log.disk.overwrite(log.path, at, "#");
+  const auto file = log.disk.open(log.path, OpenMode::write).value();
+  REQUIRE_FALSE(file->write_at(at, "c"));
+  log.disk.fail_next(testkit::FileCall::sync, errc::io_error);
+  REQUIRE(file->sync());
+  REQUIRE(log.reopen().last.index == LogIndex{4});
+  log.require_entries_up_to(4);
 }
 
 TEST_CASE("a power failure that only loses sectors of an aligned write raises no suspicion") {
@@ -189,9 +279,9 @@ TEST_CASE("the padding is a power of two from 4 KiB to 64 KiB, also in a rebuilt
   WalBench bench;
   bench.disk.set_block_bytes(reported);
   bench.open();
-  bench.run(Do().entry(version_entry(1, kAlignedWritesClusterVersion)));
+  bench.run(Do().entry(command(1)));
   for (std::uint64_t index = 2; index <= 6; ++index) bench.run(Do().entry(command(index)));
-  CHECK(bench.entry_places().at(2).offset == page);
+  CHECK(bench.entry_places().at(3).offset - bench.entry_places().at(2).offset == page);
   Salvage& salvage = bench.salvage();
   REQUIRE_FALSE(salvage.rebuild(bench.contents(salvage)));
   CHECK(bench.difference().empty());
@@ -203,16 +293,16 @@ TEST_CASE("an aligned log suspects a loss if its newest write is damaged after a
   log.stop();
   log.disk.crash(0);
   SECTION("a changed byte") {
-    log.disk.overwrite(log.path, 2 * kPage + 50, "#");
+    log.disk.overwrite(log.path, log.page_of(4) + 50, "#");
   }
   SECTION("a changed byte of its padding") {
-    log.disk.overwrite(log.path, 3 * kPage - 1, "#");
+    log.disk.overwrite(log.path, log.page_of(5) - 1, "#");
   }
   SECTION("a zeroed page") {
-    log.disk.overwrite(log.path, 2 * kPage, std::string(kPage, '\0'));
+    log.disk.overwrite(log.path, log.page_of(4), std::string(kPage, '\0'));
   }
   SECTION("a file that ends before it") {
-    log.disk.shorten(log.path, 2 * kPage);
+    log.disk.shorten(log.path, log.page_of(4));
   }
   const RecoveredState found = log.reopen();
   CHECK(found.last.index == LogIndex{3});
@@ -257,11 +347,12 @@ TEST_CASE("an aligned write whose sync has failed is durable once a start report
   CHECK(log.reopen().last.index == LogIndex{5});
 }
 
-TEST_CASE("a rebuilt log stays aligned") {
+TEST_CASE("a rebuilt log is aligned, also if the damaged one was packed") {
   WalBench bench;
-  bench.run(Do().entry(version_entry(1, kAlignedWritesClusterVersion)));
+  bench.run(Do().entry(command(1)));
   for (std::uint64_t index = 2; index <= 12; ++index) bench.run(Do().entry(command(index)));
   bench.storage->close();
+  if (GENERATE(false, true)) pack_log(bench.disk);
   bench.flip(bench.entry_places().at(3));
   Salvage& salvage = bench.salvage();
   CHECK(salvage.damage().unreadable == std::vector<IndexRange>{{LogIndex{3}, LogIndex{3}}});
@@ -277,7 +368,7 @@ TEST_CASE("the padding of small writes does not make the shared log grow") {
   groups.disk.set_block_bytes(block);
   groups.open();
   groups.run(1, Do().format());
-  groups.run(1, Do().entry(version_entry(1, kAlignedWritesClusterVersion)));
+  groups.run(1, Do().entry(command(1)));
   std::size_t files = 0;
   for (std::uint64_t index = 2; index <= 300; ++index) {
     groups.run(1, Do().entry(command(index)));
@@ -289,10 +380,8 @@ TEST_CASE("the padding of small writes does not make the shared log grow") {
 
 TEST_CASE("a power failure does not bring back a compacted segment, whose damage no scrub would find") {
   WalBench bench;
-  if (GENERATE(false, true)) bench.run(Do().entry(version_entry(1, kAlignedWritesClusterVersion)));
-  const std::uint64_t first = bench.model.last().index.value + 1;
-  for (std::uint64_t index = first; index <= 10; ++index) bench.run(Do().entry(large_entry(index, 1)));
-  bench.flip(bench.entry_places().at(first));
+  for (std::uint64_t index = 1; index <= 10; ++index) bench.run(Do().entry(large_entry(index, 1)));
+  bench.flip(bench.entry_places().at(1));
   bench.run(Do().snapshot(9, 1, "state").start(9, 1));
   bench.crash();
   CHECK(bench.difference().empty());

@@ -46,7 +46,7 @@ TEST_CASE_METHOD(FolderOfNode, "a lazily opened data folder is verified for a no
   REQUIRE_FALSE(data.take_storage()->write({HardState{{2}, {}}, {}, {}, {}}));
   {
     std::fstream file(directory / "0000000000000001.wal", std::ios::in | std::ios::out | std::ios::binary);
-    std::string beginning(4096, '\0');
+    std::string beginning(128u << 10, '\0');
     file.read(beginning.data(), std::ssize(beginning));
     file.seekp(static_cast<std::streamoff>(beginning.find("command"))) << '#';
   }

@@ -7,6 +7,7 @@
 
 #include "conformance/storage_model.hpp"
 #include "storage/forwarding_files.hpp"
+#include "storage/shared/shared_log.hpp"
 #include "support/catch.hpp"
 
 #include <cstdint>
@@ -67,11 +68,7 @@ class DamagedBelowCache final : public storage::ForwardingFileSystem {
 struct CachedStorage {
   explicit CachedStorage(bool is_shared) {
     if (is_shared) {
-      SharedLogOptions options;
-      options.files = &files;
-      options.segment_bytes = 64u << 10;
-      options.has_thread = false;
-      log = shared_log("data", options);
+      log = storage::shared::hosted_log("data", {.files = &files, .segment_bytes = 64u << 10}, {.has_thread = false});
       REQUIRE_FALSE(log->open());
     }
     storage = is_shared ? log->storage(GroupId{1}) : wal_storage("data", {&files, 64u << 10});

@@ -1,4 +1,6 @@
 // The shared log tells a torn write from damage, and never loses acknowledged data without saying so.
+#include "packed_log.hpp"
+#include "places_to_damage.hpp"
 #include "shared_log_fixture.hpp"
 
 #include <libraft/salvage.hpp>
@@ -160,12 +162,13 @@ TEST_CASE("no damaged byte of a stopped shared log changes a group without an er
   groups.run(1, Do().snapshot(3, 2, "at 3").start(3, 2));
   groups.outlive_files(2);
   groups.close();
+  if (GENERATE(false, true)) pack_log(groups.disk);
   const testkit::DiskImage whole = groups.disk.image();
   groups.may_be_damaged = true;
   int refusals = 0;
   for (const std::string& path : groups.disk.paths()) {
     const std::string bytes = *groups.disk.contents(path);
-    for (std::size_t at = 0; at < bytes.size(); at += kIsSlowBuild ? 67u : 7u) {
+    for (const std::size_t at : places_to_damage(bytes, kIsSlowBuild ? 67u : 7u)) {
       INFO(path << " at " << at);
       groups.disk.overwrite(path, at, std::string(1, static_cast<char>(bytes[at] ^ 0x10)));
       groups.open();
@@ -208,10 +211,10 @@ TEST_CASE("a damaged or missing snapshot in a shared log fails only its group") 
 }
 
 TEST_CASE("the scrub heals a shared log whose damaged record no group needs") {
-  Groups groups;
+  Groups groups(32u << 10);
   begin_with_two_groups(groups);
   groups.run(1, Do().truncate(1));
-  // With this much live data, the file would stay if it were intact.
+  // The file has less garbage than the size of a file, so it would stay if it were intact.
   for (std::uint64_t index = 2; index <= 4; ++index) groups.run(2, command(index, std::string(3000, '.')));
   const std::string path = groups.damage("first of 1");
   for (int i = 0; i < 2; ++i) groups.run(2, Do().idle());
@@ -268,7 +271,7 @@ TEST_CASE("the shared log acknowledges no write into a deleted file or folder") 
   }
   SECTION("a write that begins a new file") {
     groups.disk.erase(groups.segments().back());
-    CHECK(groups.attempt(1, command(2, std::string(5000, 'l'))) == errc::corrupt_data);
+    CHECK(groups.attempt(1, command(2, std::string(22'000, 'l'))) == errc::corrupt_data);
   }
   SECTION("an idle log") {
     groups.disk.erase_all();

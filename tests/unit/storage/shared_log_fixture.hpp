@@ -6,6 +6,7 @@
 #include <libraft/testkit/fault_file_system.hpp>
 
 #include "conformance/storage_model.hpp"
+#include "storage/shared/shared_log.hpp"
 #include "support/catch.hpp"
 #include "support/lazy_storage.hpp"
 
@@ -25,12 +26,11 @@ struct Groups {
   explicit Groups(std::uint64_t segment_bytes = 4096) {
     options.files = &disk;
     options.segment_bytes = segment_bytes;
-    options.has_thread = false;
   }
 
   [[nodiscard]] std::error_code try_open() {
     close();
-    log = shared_log("data", options);
+    log = storage::shared::hosted_log("data", options, settings);
     return log->open();
   }
   void open() {
@@ -128,6 +128,7 @@ struct Groups {
 
   testkit::FaultFileSystem disk;
   SharedLogOptions options;
+  storage::shared::LogSettings settings{.has_thread = false};
   bool may_be_damaged = false;
   bool are_lazy = false;  ///< the storages call Storage::open_lazily
   std::unique_ptr<SharedLog> log;

@@ -133,7 +133,7 @@ TEST_CASE("the shared log copies nothing while its files hold mostly live entrie
   groups.run(1, Do().format());
   const std::string oldest = groups.segments().front();
   for (std::uint64_t index = 1; index <= 100; ++index) {
-    groups.run(1, Do().entry(testkit::sample_entry(index, 1, std::string(1000, 'e'))));
+    groups.run(1, Do().entry(testkit::sample_entry(index, 1, std::string(8000, 'e'))));
   }
   CHECK(groups.segments().front() == oldest);
   CHECK(groups.segments().size() > 25);
@@ -264,16 +264,16 @@ TEST_CASE("a generation is not used again after all records of its group are gon
 }
 
 TEST_CASE("the shared log asks only the groups with many entries in its oldest file for a snapshot") {
-  Groups groups;
+  Groups groups(32u << 10);
   std::set<GroupId> asked;
   groups.options.on_snapshot_wanted = [&asked](GroupId group) { asked.insert(group); };
-  groups.options.log_bytes_goal = 20'000;
+  groups.options.log_bytes_goal = 160'000;
   groups.open();
   for (const std::uint64_t group : {1u, 2u, 3u}) groups.run(group, Do().format());
   groups.run(1, Do().entries(1, 2, 1));
   const auto append = [&groups](std::uint64_t group, std::uint64_t first, std::uint64_t last) {
     for (std::uint64_t index = first; index <= last; ++index) {
-      groups.run(group, Do().entry(testkit::sample_entry(index, 1, std::string(1000, 'e'))));
+      groups.run(group, Do().entry(testkit::sample_entry(index, 1, std::string(8000, 'e'))));
     }
   };
   append(2, 1, 10);
@@ -283,15 +283,15 @@ TEST_CASE("the shared log asks only the groups with many entries in its oldest f
 }
 
 TEST_CASE("after a salvage, the shared log asks a group for a snapshot once its node runs") {
-  Groups groups;
+  Groups groups(32u << 10);
   groups.may_be_damaged = true;
-  groups.options.log_bytes_goal = 4000;
+  groups.options.log_bytes_goal = 32'000;
   groups.open();
   for (const std::uint64_t group : {1u, 2u, 3u}) groups.run(group, Do().format());
   groups.run(1, Do().memo("to be damaged"));
   for (std::uint64_t index = 1; index <= 6; ++index) {
     for (const std::uint64_t group : {2u, 3u}) {
-      groups.run(group, Do().entry(testkit::sample_entry(index, 1, std::string(1000, 'e'))));
+      groups.run(group, Do().entry(testkit::sample_entry(index, 1, std::string(8000, 'e'))));
     }
   }
   groups.close();
@@ -335,7 +335,7 @@ TEST_CASE("groups that write and vanish at random keep what is intact through da
   for (std::uint64_t seed = 0; seed < (kIsSlowBuild ? 2 : 12); ++seed) {
     INFO("seed " << seed);
     std::mt19937_64 random(seed);
-    Survivors groups;
+    Survivors groups(4096);
     groups.run(kBusy, Do().format());
     if (seed % 2 == 0) groups.run(kBusy, Do().memo(std::string(3500, 'm')));  // the roster needs files
     for (int round = 0; round < 8; ++round) {

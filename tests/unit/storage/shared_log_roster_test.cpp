@@ -124,10 +124,6 @@ TEST_CASE("an inspection names a damaged roster, and a roster alone is no new lo
 
 TEST_CASE("a shared log without room for its roster votes, and trusts no outdated roster") {
   Survivors groups;
-  groups.options.segment_bytes = 64u << 10;
-  groups.open();
-  groups.run(kFiller, Do().format());
-  groups.append(kFiller, 1, 5000);  // begins a large file
   groups.begin_with_votes();
   groups.run(1, Do().memo(std::string(4000, 'm')));
   groups.disk.set_full();
@@ -148,13 +144,11 @@ TEST_CASE("a shared log without room for its roster votes, and trusts no outdate
 
 TEST_CASE("a salvaged shared log keeps its roster on a full disk, and refuses a vote for which that has no room") {
   Survivors groups;
-  groups.options.segment_bytes = 64u << 10;
-  groups.open();
   groups.begin_with_votes();
   groups.crash(0);
   groups.damage(text_of(2, 1));  // it keeps the damaged file until its group is repaired
   groups.open();
-  groups.append(1, 2, 5000);  // begins a large file
+  groups.append(1, 2);
   groups.disk.set_full();
   groups.run(1, Do().hard_state(3, NodeId{3}));
   groups.run(1, Do().memo(std::string(4000, 'm')));
@@ -170,8 +164,6 @@ TEST_CASE("a salvaged shared log keeps its roster on a full disk, and refuses a 
 
 TEST_CASE("a vote waits for space if a superblock of a shared log was cut or deleted") {
   Survivors groups;
-  groups.options.segment_bytes = 64u << 10;
-  groups.open();
   groups.run(1, Do().format());
   groups.append(1, 1);
   const bool is_cut = GENERATE(false, true);
@@ -188,10 +180,9 @@ TEST_CASE("a vote waits for space if a superblock of a shared log was cut or del
 
 TEST_CASE("the roster of a shared log on a full disk takes the room of its old files") {
   Survivors groups;
-  groups.options.segment_bytes = 64u << 10;
-  groups.open();
   groups.run(1, Do().format());
   groups.run(1, Do().memo(std::string(5000, 'm')));
+  groups.run(1, Do().idle());  // writes the files of the roster
   groups.append(1, 1);
   groups.disk.set_full();
   for (std::uint64_t term = 1; term <= 10; ++term) {

@@ -11,6 +11,9 @@
 namespace libraft::test::shared_logs {
 namespace {
 
+/// All writes of begin_with_log() fit into one file.
+constexpr std::uint64_t kFileBytes = 48u << 10;
+
 std::vector<Entry> numbered(std::uint64_t first, std::uint64_t last) {
   std::vector<Entry> entries;
   for (std::uint64_t index = first; index <= last; ++index) {
@@ -72,7 +75,7 @@ void require_log(Groups& groups, const Plan& plan) {
 }  // namespace
 
 TEST_CASE("the salvage of a group names its unreadable entries, and a rebuild rids the shared log of the damage") {
-  Groups groups;
+  Groups groups(kFileBytes);
   begin_with_log(groups);
   const std::string path = groups.damage("entry 5");
   Salvage& salvage = *groups[1].salvage().value();
@@ -109,7 +112,7 @@ TEST_CASE("the salvage of a group names its unreadable entries, and a rebuild ri
 }
 
 TEST_CASE("a group of the shared log reports the loss of a rebuild until its log has caught up") {
-  Groups groups;
+  Groups groups(kFileBytes);
   begin_with_log(groups);
   groups.run(3, Do().format());
   const LogLoss loss{{{9}, {1}}, true};
@@ -126,7 +129,7 @@ TEST_CASE("a group of the shared log reports the loss of a rebuild until its log
 }
 
 TEST_CASE("a crash during the rebuild of a group leaves its old log or its new one") {
-  Groups groups;
+  Groups groups(kFileBytes);
   begin_with_log(groups);
   groups.run(3, Do().format());
   const Plan old{std::nullopt, {{2}, {1}}, numbered(3, 9), {}};
@@ -172,7 +175,7 @@ TEST_CASE("a crash during the rebuild of a group leaves its old log or its new o
 }
 
 TEST_CASE("a group of the shared log verifies a large snapshot when it opens") {
-  Groups groups;
+  Groups groups(kFileBytes);
   begin_with_log(groups);
   groups.run(1, Do().snapshot(5, 1, fmt::format("{:.>{}}", "the end", 1u << 20)));
   const std::string path = groups.damage("the end");
@@ -183,7 +186,7 @@ TEST_CASE("a group of the shared log verifies a large snapshot when it opens") {
 }
 
 TEST_CASE("the rebuild of a group refuses a log that is not its own, and changes nothing") {
-  Groups groups;
+  Groups groups(kFileBytes);
   begin_with_log(groups);
   const Entry other = testkit::sample_entry(3, 2, "of another term");
   for (const Plan& plan :

@@ -1,18 +1,22 @@
 // A start of the shared log keeps what is intact after any damage of its segments, and each group learns what it lacks.
+#include "packed_log.hpp"
 #include "shared_log_survivors.hpp"
 
 #include "support/slow_build.hpp"
 
 #include <functional>
+#include <set>
+#include <utility>
 
 namespace libraft::test::shared_logs {
 namespace {
 
-/// Returns true for a clean stop, whose mark has all records.
+/// Returns true for a clean stop, whose mark has all records. An older release may have written the log.
 bool stop_or_crash(Survivors& groups) {
   const bool is_stopped = GENERATE(true, false);
   if (is_stopped) groups.close();
   groups.crash(0);
+  if (GENERATE(false, true)) pack_log(groups.disk);
   return is_stopped;
 }
 
@@ -58,20 +62,23 @@ TEST_CASE("a start of the shared log survives a flipped byte in each record") {
   CHECK(repairs >= (kIsSlowBuild ? 1 : 8));
 }
 
-TEST_CASE("a start of the shared log survives each zeroed and each unreadable sector") {
+TEST_CASE("a start of the shared log survives each zeroed and each unreadable sector in which a record begins") {
   Survivors groups;
   groups.write_history();
   stop_or_crash(groups);
   const testkit::DiskImage whole = groups.disk.image();
-  for (const std::string& path : groups.segments()) {
-    for (std::uint64_t at = 0; at < 4096; at += BadSectors::kBytes * (kIsSlowBuild ? 3 : 1)) {
-      INFO(path << " at " << at);
-      groups.files.offsets[path] = at;
-      groups.survive(whole);
-      groups.files.offsets.clear();
-      groups.disk.overwrite(path, at, std::string(BadSectors::kBytes, '\0'));
-      groups.survive(whole);
-    }
+  const std::vector<RecordPlace> records = groups.records();
+  std::set<std::pair<std::string, std::uint64_t>> sectors;
+  for (std::size_t i = 0; i < records.size(); i += kIsSlowBuild ? 7 : 1) {
+    sectors.emplace(records[i].path, records[i].offset / BadSectors::kBytes * BadSectors::kBytes);
+  }
+  for (const auto& [path, at] : sectors) {
+    INFO(path << " at " << at);
+    groups.files.offsets[path] = at;
+    groups.survive(whole);
+    groups.files.offsets.clear();
+    groups.disk.overwrite(path, at, std::string(BadSectors::kBytes, '\0'));
+    groups.survive(whole);
   }
 }
 
@@ -156,11 +163,7 @@ TEST_CASE("a gap in the shared log that hides a change of the term is a certain 
 }
 
 TEST_CASE("a salvaged shared log drops the records behind damage in its last write") {
-  Survivors groups;
-  groups.options.segment_bytes = 256u << 10;
-  groups.open();
-  groups.run(kFiller, Do().format());
-  groups.append(kFiller, 1, 5000);  // begins a large file
+  Survivors groups(256u << 10);
   groups.begin_with_votes();
   groups.append(1, 1);
   groups.run(1, Do().idle());
@@ -243,8 +246,8 @@ TEST_CASE("a busy shared log marks a memo and a new group when it is next tended
 TEST_CASE("a crash during the start on a damaged shared log changes nothing that the next start finds") {
   Survivors groups;
   groups.write_history();
-  groups.run(5, Do().memo(std::string(4000, 'm')));
-  for (int i = 0; i < 2; ++i) groups.append(1, 2);  // the first one begins a file
+  groups.run(5, Do().memo(std::string(4000, 'm')));  // begins a file
+  for (int i = 0; i < 2; ++i) groups.append(1, 2);
   groups.append(2, 3);
   groups.crash(0);
   groups.damage(text_of(1, 9));

@@ -20,8 +20,8 @@ struct LazyGroups : Groups {
   LazyGroups& operator=(const LazyGroups&) = delete;
   ~LazyGroups() { close(); }
 
-  /// Lets both groups write commands such as "<2:17>...".
-  void append(int count, std::uint64_t term = 1, std::size_t bytes = 500) {
+  /// Lets both groups write commands such as "<2:17>...". By default, each fills a page, and leaves no garbage.
+  void append(int count, std::uint64_t term = 1, std::size_t bytes = 3900) {
     for (int i = 0; i < 2 * count; ++i) {
       const std::uint64_t group = i % 2 == 0 ? 1 : 2;
       const std::uint64_t index = models[group].last().index.value + 1;
@@ -53,12 +53,12 @@ TEST_CASE("a start of a shared log reads neither the snapshots nor the full segm
   groups.append(150, 1, 10'000);
   groups.run(1, Do().snapshot(100, 1, std::string(1u << 20, 's')));
   groups.crash(1);
-  groups.options.may_open_lazily = GENERATE(true, false);
+  groups.settings.may_open_lazily = GENERATE(true, false);
   groups.counted.take();
   groups.open();
   REQUIRE(groups[1].read({150}, {150}, 1));
-  if (groups.options.may_open_lazily) {
-    CHECK(groups.counted.take() < 3 * kFileBytes);
+  if (groups.settings.may_open_lazily) {
+    CHECK(groups.counted.take() < 4 * kFileBytes);  // the last file is read several times
   } else {
     CHECK(groups.counted.take() > 4'000'000);
     CHECK(groups.summaries().empty());
@@ -113,21 +113,21 @@ TEST_CASE("summaries give the same groups as the records after any writes") {
       groups.append(4, term);
     }
   }
-  groups.options.may_open_lazily = false;
+  groups.settings.may_open_lazily = false;
   groups.verify_after_crash();
 }
 
 TEST_CASE("a summary keeps the state and the suspicion of each group") {
-  LazyGroups groups;
+  LazyGroups groups(32u << 10);
   groups.run(1, Do().entries(1, 9, 1).configurations(10, 11, 1).entries(12, 14, 2).entries(15, 17, 3));
   groups.close();
   const std::string first = groups.segments().front();
-  groups.disk.overwrite(first, groups.disk.contents(first)->find_last_not_of('\0') + 24, "torn");
+  groups.disk.overwrite(first, (16u << 10) + 24, "torn");  // behind the fourth write
   groups.open();
   groups.run(2, Do().entry(testkit::sample_entry(1, 1, "<2:1>")));
   groups.run(3, Do().format());
-  for (std::uint64_t index = 1; index < 9; ++index) {
-    groups.run(3, Do().entry(testkit::sample_entry(index, 1, std::string(1500, 'e'))));
+  for (std::uint64_t index = 1; index < 12; ++index) {
+    groups.run(3, Do().entry(testkit::sample_entry(index, 1, std::string(3900, 'e'))));
   }
   groups.open();
   const RecoveredState read = *groups[1].open().value();

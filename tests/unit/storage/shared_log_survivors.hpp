@@ -11,8 +11,6 @@
 
 namespace libraft::test::shared_logs {
 
-inline constexpr std::uint64_t kFiller = 9;
-
 inline std::string text_of(std::uint64_t group, std::uint64_t index) {
   return "<" + std::to_string(group) + ":" + std::to_string(index) + ">";
 }
@@ -24,7 +22,8 @@ struct Findings {
 };
 
 struct Survivors : Groups {
-  Survivors() {
+  /// By default, a segment has room for 19 writes of one page.
+  explicit Survivors(std::uint64_t segment_bytes = 80u << 10) : Groups(segment_bytes) {
     options.files = &files;
     may_be_damaged = true;
     open();
@@ -59,7 +58,7 @@ struct Survivors : Groups {
     run(4, Do().format());
     run(4, Do().hard_state(7, std::nullopt).entries(1, 2, 7));
     run(2, Do().hard_state(3, NodeId{2}));
-    for (int i = 0; i < 2; ++i) append(1, 2, 1800);
+    for (int i = 0; i < 2; ++i) append(1, 2, 52'000);
     run(1, Do().hard_state(3, NodeId{2}));
     for (int i = 0; i < 2; ++i) {
       append(1, 2);
@@ -73,9 +72,9 @@ struct Survivors : Groups {
     for (const std::string& path : segments()) {
       const auto note = [&](const storage::Place& place, const storage::Record& record) {
         found.push_back({path, place.offset, record.bytes});
-        return storage::Fault{};
+        return Expected<>{};
       };
-      REQUIRE(!storage::visit_intact_records({&disk, "data"}, std::stoull(path.substr(5)), note));
+      REQUIRE(storage::visit_intact_records({&disk, "data"}, std::stoull(path.substr(5)), note).has_value());
     }
     return found;
   }

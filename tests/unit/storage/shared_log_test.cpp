@@ -9,6 +9,7 @@
 #include <functional>
 #include <future>
 #include <mutex>
+#include <new>
 #include <stdexcept>
 #include <thread>
 
@@ -62,7 +63,7 @@ class HeldLog {
 
   HeldLog(std::uint64_t count, std::uint64_t segment_bytes) : groups(segment_bytes) {
     groups.options.files = &files_;
-    groups.options.has_thread = true;
+    groups.settings.has_thread = true;
     files_.before_sync = [this] {
       std::unique_lock lock(mutex_);
       ++syncs_;
@@ -187,7 +188,7 @@ TEST_CASE("an exception of the file system fails the shared log and not the proc
   Groups groups;
   WatchedFiles files(groups.disk);
   groups.options.files = &files;
-  groups.options.has_thread = true;
+  groups.settings.has_thread = true;
   std::atomic<bool> throws{false};
   files.before_sync = [&throws] {
     if (throws) throw std::runtime_error("no driver");
@@ -200,6 +201,25 @@ TEST_CASE("an exception of the file system fails the shared log and not the proc
   groups.close();
 }
 
+TEST_CASE("an exception of a callback on the thread of the shared log fails all groups and not the process") {
+  struct Listener final : WriteListener {
+    void on_written(std::error_code error) noexcept override { result.set_value(error); }
+    std::promise<std::error_code> result;
+  } listener;
+  Groups groups;
+  groups.settings.has_thread = true;
+  groups.options.collect_for = []() -> Duration { throw std::bad_alloc(); };
+  groups.open();
+  for (const std::uint64_t group : {1u, 2u}) groups.run(group, Do().format());
+  REQUIRE(groups[1].begin_write_memo("memo", listener));
+  CHECK(listener.result.get_future().get() == errc::io_error);
+  CHECK(groups.attempt(2, first_entry(10)) == errc::io_error);
+  for (const std::uint64_t group : {1u, 2u}) CHECK(mentions(groups[group].error_detail(), "ran out of memory"));
+  groups.options.collect_for = {};
+  groups.open();
+  groups.verify();
+}
+
 TEST_CASE("groups at rest keep no file open, with snapshots, readers and many log files") {
   Groups groups;
   WatchedFiles files(groups.disk);
@@ -210,7 +230,7 @@ TEST_CASE("groups at rest keep no file open, with snapshots, readers and many lo
   std::vector<std::shared_ptr<SnapshotReader>> readers;
   for (std::uint64_t group = 1; group <= 40; ++group) {
     groups.run(group, Do().format());
-    groups.run(group, Do().entries(1, 9, 1));
+    groups.run(group, Do().entries(1, 9, 1).entry(testkit::sample_entry(10, 1, std::string(8000, 'e'))));
     groups.run(group, Do().snapshot(2, 1, "at 2").start(2, 1));
   }
   groups.verify_after_crash();
@@ -296,7 +316,7 @@ TEST_CASE("the shared log collects writes as long as it is told, unless a thread
   } listener;
   std::atomic<int> questions{0};
   Groups groups;
-  groups.options.has_thread = true;
+  groups.settings.has_thread = true;
   groups.options.collect_for = [&questions, kTime] {
     ++questions;
     return kTime;
@@ -314,7 +334,7 @@ TEST_CASE("the shared log collects writes as long as it is told, unless a thread
 
 TEST_CASE("a storage keeps its shared log open") {
   Groups groups;
-  groups.options.has_thread = true;
+  groups.settings.has_thread = true;
   groups.open();
   groups.run(1, Do().format());
   groups.log.reset();
@@ -325,7 +345,7 @@ TEST_CASE("a storage keeps its shared log open") {
 
 TEST_CASE("threads write, read and remove their groups while the shared log moves the records") {
   Groups groups;
-  groups.options.has_thread = GENERATE(true, false);
+  groups.settings.has_thread = GENERATE(true, false);
   groups.open();
   groups.run(0, Do().format());
   groups.run(0, Do().entries(1, 20, 1));

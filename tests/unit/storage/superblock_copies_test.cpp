@@ -4,6 +4,7 @@
 #include <libraft/storage/shared_log.hpp>
 
 #include "base/to_size.hpp"
+#include "storage/shared/shared_log.hpp"
 #include "support/joint_entry.hpp"
 #include "support/temporary_directory.hpp"
 #include "wal_fixture.hpp"
@@ -66,11 +67,8 @@ struct EitherLog {
   Result<std::optional<RecoveredState>> restart() {
     crash();
     if (is_shared) {
-      SharedLogOptions options;
-      options.files = &files;
-      options.segment_bytes = kSegmentBytes;
-      options.has_thread = false;
-      log = shared_log("data", options);
+      log =
+          storage::shared::hosted_log("data", {.files = &files, .segment_bytes = kSegmentBytes}, {.has_thread = false});
       REQUIRE_FALSE(log->open());
     }
     storage = is_shared ? log->storage(GroupId{1}) : wal_storage("data", {&files, kSegmentBytes});

@@ -73,8 +73,10 @@ struct RecordPlace {
 
 /// Invariant: `model` has all commands that run() has performed.
 struct WalBench {
-  explicit WalBench(std::uint64_t damaged_bytes_max = 1u << 20)
-      : storage(wal_storage("data", {&files, 4096, damaged_bytes_max})) {
+  /// The smallest segment has room for seven writes of one page.
+  explicit WalBench(WalOptions options = {.segment_bytes = 4096}) {
+    options.files = &files;
+    storage = wal_storage("data", options);
     REQUIRE(storage->open());
     run(testkit::Do().format());
   }
@@ -180,9 +182,9 @@ inline std::string segment_path(std::uint64_t number) {
   return "data/" + std::string(16 - digits.size(), '0') + digits + ".wal";
 }
 
-/// Returns an entry that needs a segment of its own.
+/// Returns an entry that takes six pages, so that it shares the smallest segment with at most one other write.
 inline Entry large_entry(std::uint64_t index, std::uint64_t term) {
-  return testkit::sample_entry(index, term, std::string(3500, 'a'));
+  return testkit::sample_entry(index, term, std::string(22'000, 'a'));
 }
 
 }  // namespace libraft::test

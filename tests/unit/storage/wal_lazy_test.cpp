@@ -11,7 +11,8 @@ namespace {
 using testkit::Do;
 
 struct LazyBench : WalBench {
-  explicit LazyBench(std::uint64_t file_bytes = 4096) : segment_bytes(file_bytes) {
+  explicit LazyBench(std::uint64_t file_bytes = 4096)
+      : WalBench({.segment_bytes = file_bytes}), segment_bytes(file_bytes) {
     storage = std::make_unique<LazyStorage>(make());
     open();
   }
@@ -59,7 +60,7 @@ TEST_CASE("a lazy start reads neither the snapshot nor the older segments") {
   GENERATE(true, false) ? bench.crash() : bench.storage->close();
   bench.counted.take();
   const RecoveredState lazy = bench.open();
-  CHECK(bench.counted.take() < kSegmentBytes + (400u << 10));
+  CHECK(bench.counted.take() < 5 * kSegmentBytes / 2);  // the last segment is read twice
   CHECK(bench.storage->read({1490}, {1490}, 1).value() == std::vector{bench.model.entries()[1489]});
   CHECK(bench.counted.take() <= 512u << 10);
   CHECK(bench.difference().empty());
@@ -163,7 +164,7 @@ TEST_CASE("a lazy start refuses a log without its end or with a wrong file") {
   bench.storage->close();
   const RecordPlace last = bench.entry_places().at(20);
   SECTION("the last write is zeroed") {
-    bench.disk.overwrite(last.path, last.offset, std::string(last.bytes, '\0'));
+    bench.disk.overwrite(last.path, last.offset, std::string(4096, '\0'));
   }
   SECTION("another log has the same end") {
     LazyBench other;
@@ -171,7 +172,7 @@ TEST_CASE("a lazy start refuses a log without its end or with a wrong file") {
     bench.disk.put(last.path, *other.disk.contents(last.path));
   }
   SECTION("a file is missing") {
-    bench.remove(GENERATE_COPY(segment_path(1), segment_path(3), last.path));
+    bench.remove(GENERATE_COPY(segment_path(1), segment_path(2), last.path));
   }
   SECTION("a file is short") {
     bench.disk.put(segment_path(2), bench.disk.contents(segment_path(2))->substr(0, 2000));

@@ -6,6 +6,7 @@
 #include "wal_fixture.hpp"
 
 #include <filesystem>
+#include <stdexcept>
 
 namespace libraft::test {
 
@@ -27,7 +28,7 @@ TEST_CASE("a log that ends before its mark is damaged") {
     wal.crash();
   }
   const RecordPlace fourth = wal.entry_places().at(4);
-  wal.disk.overwrite(fourth.path, fourth.offset, std::string(4096 - fourth.offset, '\0'));
+  wal.disk.overwrite(fourth.path, fourth.offset, std::string(4096, '\0'));
   const auto before = wal.disk.digest();
   CHECK(wal.storage->open().error() == errc::corrupt_data);
   CHECK_THAT(wal.storage->error_detail(), StartsWith(fourth.path + ": byte " + std::to_string(fourth.offset)));
@@ -288,6 +289,20 @@ TEST_CASE("close() writes nothing after a final error") {
   const std::uint64_t calls = wal.disk.calls();
   wal.storage->close();
   CHECK(wal.disk.calls() == calls);
+}
+
+TEST_CASE("an exception in a write is final, and close() then writes nothing") {
+  WalBench wal;
+  wal.run(Do().entries(1, 3, 1));
+  wal.files.before_open = [] { throw std::runtime_error("no driver"); };
+  const Entry beyond_the_segment = testkit::sample_entry(4, 1, std::string(64u << 10, 'a'));
+  CHECK_THROWS_AS(testkit::perform(*wal.storage, Do().entry(beyond_the_segment)), std::runtime_error);
+  CHECK(wal.storage->tend() == errc::io_error);
+  CHECK(wal.storage->error_detail() == "an exception has ended a write: no driver");
+  const std::uint64_t calls = wal.disk.calls();
+  wal.storage->close();
+  CHECK(wal.disk.calls() == calls);
+  CHECK_THAT(wal.difference(), Equals(""));
 }
 
 TEST_CASE("no write is acknowledged into a deleted file") {

@@ -1,4 +1,5 @@
 // Writes random histories to the durable storage, damages its files, and compares open() and salvage() with a model.
+#include "packed_log.hpp"
 #include "support/effort.hpp"
 #include "wal_fixture.hpp"
 
@@ -15,10 +16,12 @@ enum class Ending { closed, crashed, stale_marks, no_marks };
 
 class DamageTrial {
  public:
-  explicit DamageTrial(std::uint64_t seed) : random_(seed), ending_(static_cast<Ending>(seed % 4)) {}
+  explicit DamageTrial(std::uint64_t seed)
+      : random_(seed), ending_(static_cast<Ending>(seed % 4)), is_packed_(seed / 4 % 2 == 1) {}
 
   void run() {
     write_history();
+    if (is_packed_) pack_log(wal_.disk);
     const auto places = wal_.entry_places();
     std::map<std::string, std::string> intact;
     for (const std::string& path : wal_.disk.paths()) intact[path] = *wal_.disk.contents(path);
@@ -105,7 +108,8 @@ class DamageTrial {
     if (paths.empty()) return;
     const std::string path = paths[below(paths.size())];
     const std::string contents = *wal_.disk.contents(path);
-    const std::uint64_t at = below(std::min(contents.size(), contents.find_last_not_of('\0') + 50));
+    std::uint64_t at = below(std::min(contents.size(), contents.find_last_not_of('\0') + 50));
+    if (!is_packed_ && below(2) == 0) at = at / 4096 * 4096 + at % 1024;  // most of a page is padding
     const std::uint64_t sector = at / BadSectors::kBytes * BadSectors::kBytes;
     const std::uint64_t page = std::min<std::uint64_t>(BadSectors::kBytes << below(3), contents.size() - sector);
     const std::uint64_t choice = below(20);
@@ -207,6 +211,7 @@ class DamageTrial {
 
   std::mt19937_64 random_;
   const Ending ending_;
+  const bool is_packed_;
   WalBench wal_;
   std::uint64_t term_ = 1;
   std::map<LogId, Written> written_;

@@ -19,8 +19,7 @@ void write_three_segments(WalBench& wal) {
   wal.run(Do().hard_state(1, NodeId{3}).entries(1, 8, 1));
   wal.run(Do().entry(large_entry(9, 1)));
   wal.run(Do().hard_state(2, NodeId{1}).entry(large_entry(10, 2)));
-  wal.run(Do().snapshot(6, 1, std::string(2000, 's')).start(4, 1));
-  wal.run(Do().entries(11, 12, 2));
+  wal.run(Do().snapshot(6, 1, std::string(2000, 's')).start(4, 1).entries(11, 12, 2));
 }
 
 /// Each entry is a write of its own.
@@ -80,7 +79,7 @@ TEST_CASE("damage in bytes that the log no longer needs makes no entry unreadabl
 }
 
 TEST_CASE("behind the mark, only entries of one term prove what a gap contained") {
-  WalBench wal;
+  WalBench wal({.segment_bytes = 64u << 10});
   wal.run(Do().hard_state(2, NodeId{3}));
   append_singly(wal, 1, 4, 1);
   append_singly(wal, 5, 8, 2);
@@ -110,7 +109,8 @@ TEST_CASE("a superseded record never stands in for a damaged one") {
   // A node that leaves a second cluster even gets the same ids again.
   wal.run(Do().truncate(1).entries(1, 3, GENERATE(1u, 2u)));
   wal.crash();
-  wal.disk.overwrite(old.path, old.offset + old.bytes, std::string(4096 - old.offset - old.bytes, '?'));
+  const std::uint64_t from = old.offset + old.bytes;
+  wal.disk.overwrite(old.path, from, std::string(wal.disk.contents(old.path)->size() - from, '?'));
   CHECK(wal.salvage().damage().unreadable == Ranges{{{1}, {3}}});
 }
 
@@ -121,7 +121,7 @@ TEST_CASE("without a mark, a node that may have lost its vote does not vote agai
   append_singly(wal, 3, 4, 2);
   wal.crash();
   for (const std::string& path : kMarkPaths) wal.remove(path);
-  wal.flip(segment_path(1), wal.entry_places().at(3).offset - 1);
+  wal.flip(segment_path(1), wal.entry_places().at(3).offset - 4096);  // the vote has the page before
   const RecoveredState& state = wal.salvage().damage().state;
   CHECK(state.hard_state == HardState{{2}, state.identity.node});
   CHECK(state.loss == LogLoss{{{4}, {2}}, true});
@@ -130,7 +130,7 @@ TEST_CASE("without a mark, a node that may have lost its vote does not vote agai
 }
 
 TEST_CASE("without the snapshot and a recent mark, a salvage takes the members from compacted records") {
-  WalBench wal;
+  WalBench wal({.segment_bytes = 64u << 10});
   wal.run(Do().hard_state(1, NodeId{3}).entries(1, 2, 1));
   const WalBench::MarkCopies older = wal.marks();
   wal.run(Do().configurations(3, 3, 1));
@@ -287,7 +287,7 @@ TEST_CASE("a rebuild is atomic at each call that fails or loses the power") {
 }
 
 TEST_CASE("a repair keeps the bytes around the damage, and removes the oldest beyond the bound") {
-  WalBench wal(1500);
+  WalBench wal({.segment_bytes = 4096, .damaged_bytes_max = 1500});
   write_three_segments(wal);
   for (const std::string repair : {"1", "2"}) {
     wal.storage->close();
@@ -313,7 +313,11 @@ TEST_CASE("a scrub finds damage in each segment and in the snapshot") {
     wal.flip(path, 1000);
   }
   SECTION("a flipped bit at the end") {
-    wal.flip(path, wal.disk.contents(path)->find_last_not_of('\0'));
+    std::uint64_t end = wal.disk.contents(path)->size();
+    for (const auto& [index, entry] : wal.entry_places()) {
+      if (entry.path == path) end = ((entry.offset + entry.bytes) / 4096 + 1) * 4096;  // of its padding
+    }
+    wal.flip(path, end - 1);
   }
   SECTION("a cut file") {
     REQUIRE_FALSE(wal.disk.open(path, OpenMode::write).value()->truncate(1000));

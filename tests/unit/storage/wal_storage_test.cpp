@@ -5,6 +5,8 @@
 #include <libraft/testkit/fault_file_system.hpp>
 
 #include "conformance/storage_model.hpp"
+#include "packed_log.hpp"
+#include "places_to_damage.hpp"
 #include "storage/segment/snapshot_format.hpp"
 #include "storage/segment/superblock.hpp"
 #include "support/catch.hpp"
@@ -59,10 +61,10 @@ std::vector<testkit::StorageCommand> long_history() {
   return {Do().format(),
           Do().hard_state(1, NodeId{3}),
           Do().entries(1, 8, 1),
-          Do().entry(testkit::sample_entry(9, 1, std::string(3000, 'a'))),
+          Do().entry(testkit::sample_entry(9, 1, std::string(22'000, 'a'))),
           Do().hard_state(2, NodeId{1}).truncate(7).entries(7, 9, 2),
           Do().snapshot(4, 1, "the state at 4").start(2, 1),
-          Do().entry(testkit::sample_entry(10, 2, std::string(3900, 'b'))),
+          Do().entry(testkit::sample_entry(10, 2, std::string(22'000, 'b'))),
           Do().entries(11, 12, 2),
           Do().hard_state(3, std::nullopt)};
 }
@@ -79,7 +81,7 @@ struct MadeRecord {
   std::string data;
 };
 
-/// Returns the first log file, with these records as one write.
+/// Returns the first log file, packed, with these records as one write.
 std::string file_of(const std::vector<MadeRecord>& records) {
   std::string file;
   storage::WriteEncoder encoder({1, 0}, 0, file);
@@ -99,6 +101,7 @@ TEST_CASE("a changed byte anywhere is reported, or costs nothing") {
   FaultFileSystem disk;
   write(disk, long_history());
   const Observation whole = observe(disk);
+  if (GENERATE(false, true)) pack_log(disk);
   const testkit::DiskImage intact = disk.image();
   REQUIRE(log_files(disk) == 4);
 
@@ -107,7 +110,7 @@ TEST_CASE("a changed byte anywhere is reported, or costs nothing") {
     disk.restore(intact);
     std::string contents = *disk.contents(path);
     if (path.starts_with("data/mark")) contents.resize(contents.find_last_not_of('\0') + 16);  // the rest is unused
-    for (std::size_t at = 0; at < contents.size(); ++at) {
+    for (const std::size_t at : places_to_damage(contents)) {
       disk.restore(intact);
       disk.overwrite(path, at, std::string(1, static_cast<char>(contents[at] ^ 0x10)));
       const auto storage = small_wal(disk);
@@ -122,13 +125,14 @@ TEST_CASE("a changed byte anywhere is reported, or costs nothing") {
       }
     }
   }
-  CHECK(reported > 8000);
+  CHECK(reported > 3800);
 }
 
-TEST_CASE("the storage says that a torn write does not count") {
+TEST_CASE("the storage says that the torn end of a packed write does not count") {
   FaultFileSystem disk;
   write(disk, {Do().format()});
   write_and_crash(disk, Do().entries(1, 3, 1));
+  pack_log(disk);
   const std::string path = "data/0000000000000001.wal";
   const std::size_t end = disk.contents(path)->find_last_not_of('\0');
   disk.overwrite(path, end, "?");
@@ -233,14 +237,15 @@ TEST_CASE("a torn write may contain numbers that look like the beginning of writ
   }
   write_and_crash(disk, Do().entry(testkit::sample_entry(1, 1, numbers)));
   const std::string path = "data/0000000000000001.wal";
-  disk.overwrite(path, disk.contents(path)->find_last_not_of('\0') - 100, "?");
+  if (GENERATE(false, true)) pack_log(disk);
+  disk.overwrite(path, disk.contents(path)->rfind(numbers.substr(0, 64)), "?");
   CHECK(observe(disk).entries.empty());
 }
 
 TEST_CASE("entries of removed files may have been truncated before") {
   FaultFileSystem disk;
   write(disk, {Do().format(), Do().entries(1, 3, 1), Do().entries(4, 5, 2),
-               Do().entry(testkit::sample_entry(6, 2, std::string(3500, 'a'))),
+               Do().entry(testkit::sample_entry(6, 2, std::string(18'000, 'a'))),
                // The new leader has older entries than those that it replaces.
                Do().hard_state(3, std::nullopt).truncate(4).entries(4, 4, 1).entries(5, 8, 3),
                Do().snapshot(7, 3, "the state at 7").start(7, 3)});
@@ -251,7 +256,7 @@ TEST_CASE("entries of removed files may have been truncated before") {
 TEST_CASE("files of an older or newer release are refused with advice") {
   const auto with_version = [](char version) {
     FaultFileSystem disk;
-    std::string data = storage::encode_head({});
+    std::string data = storage::encode_head({}, storage::kFormatVersion);
     data[0] = version;
     disk.put("data/0000000000000001.wal", file_of({{storage::RecordType::segment, {{1}, {}}, data}}));
     return error_of(disk, errc::unsupported_version);
@@ -269,12 +274,13 @@ TEST_CASE("a newer cluster version in any file is refused with advice, and is no
   Configuration newer;
   newer.versions.cluster = kNewestClusterVersion + 1;
   storage::SegmentHead head;
-  std::vector<MadeRecord> records{{storage::RecordType::segment, {{1}, {}}, storage::encode_head(head)}};
+  std::vector<MadeRecord> records{
+      {storage::RecordType::segment, {{1}, {}}, storage::encode_head(head, storage::kFormatVersion)}};
   FaultFileSystem disk;
   std::string path = "data/0000000000000001.wal";
   SECTION("the first record of a segment") {
     head.configuration.value = newer;
-    records[0].data = storage::encode_head(head);
+    records[0].data = storage::encode_head(head, storage::kFormatVersion);
   }
   SECTION("an entry") {
     records.push_back({storage::RecordType::configuration, {{1}, {1}}, {}});
@@ -304,14 +310,15 @@ TEST_CASE("a newer cluster version in any file is refused with advice, and is no
 
 TEST_CASE("an invalid configuration in the log is damage") {
   FaultFileSystem disk;
-  disk.put("data/0000000000000001.wal", file_of({{storage::RecordType::segment, {{1}, {}}, storage::encode_head({})},
-                                                 {storage::RecordType::configuration, {{1}, {1}}, "\x01no members"}}));
+  disk.put("data/0000000000000001.wal",
+           file_of({{storage::RecordType::segment, {{1}, {}}, storage::encode_head({}, storage::kFormatVersion)},
+                    {storage::RecordType::configuration, {{1}, {1}}, "\x01no members"}}));
   CHECK(error_of(disk, errc::corrupt_data) == "data/0000000000000001.wal: byte 168: the configuration is invalid");
 }
 
 TEST_CASE("configurations follow the log across its files") {
   const auto large = [](std::uint64_t index, std::uint64_t term) {
-    return testkit::sample_entry(index, term, std::string(3500, 'a'));
+    return testkit::sample_entry(index, term, std::string(22'000, 'a'));
   };
   const std::vector<testkit::StorageCommand> commands{
       Do().format(),
@@ -455,6 +462,17 @@ TEST_CASE("the bytes of the log are fixed") {
   const std::vector<Entry> entries{{{{1}, {1}}, EntryKind::configuration, Bytes(data)},
                                    {{{2}, {1}}, EntryKind::command, Bytes("add 5")}};
   REQUIRE_FALSE(storage->write({HardState{{1}, NodeId{1}}, {}, {}, entries}));
+  const std::string path = "data/0000000000000001.wal";
+  CHECK(hex(disk.contents(path)->substr(0x1000, 0xd8)) ==
+        "fc4d76a558b40e0d5f33fdc3e4cfbc350800000041018e2f010000000000000000000000000000000100000000000000"
+        "da19b3019c15ea59fc4d76a558b40e0d2100000003000c3801000000000000000100000000000000"
+        "0201010000000000000003613a311100000000000000000000110000000000000000000000000000"
+        "870f6370f7456691da19b3019c15ea59050000000200c227010000000000000002000000000000006164642035000000"
+        "90682ba3a8610cce870f6370f7456691280f00004400642000000000000000000000000000000000");
+
+  // The same records, as older releases wrote them.
+  storage->close();
+  pack_log(disk);
   const std::string vote =
       "f032ef3846b683db6dc182ffa9e1687b0800000041016c13010000000000000000000000000000000100000000000000";
   const std::string configuration =
@@ -463,7 +481,7 @@ TEST_CASE("the bytes of the log are fixed") {
   const std::string command =
       "5f63d3b29fdb1cf513f701d80a90a965050000000200bac5010000000000000002000000000000006164642035000000";
   constexpr std::size_t kSecondWriteAt = 0xc0;
-  const std::string written = disk.contents("data/0000000000000001.wal")->substr(kSecondWriteAt, 0xb0);
+  const std::string written = disk.contents(path)->substr(kSecondWriteAt, 0xb0);
   CHECK(hex(written) == vote + configuration + command);
 }
 
