@@ -4,7 +4,7 @@ include(samples.cmake)
 if(TARGET libraft_readable)
   # This code is only compiled, because it uses classes that only users have.
   add_library(header_samples OBJECT header_samples.cpp)
-  target_link_libraries(header_samples PRIVATE libraft::testkit libraft::admin)
+  target_link_libraries(header_samples PRIVATE libraft::testkit libraft::admin libraft::readable)
   target_include_directories(header_samples PRIVATE ${PROJECT_SOURCE_DIR}/tests)
   libraft_test_options(header_samples)
 endif()

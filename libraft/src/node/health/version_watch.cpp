@@ -19,7 +19,9 @@ void VersionWatch::on_time(const Versions& cluster, std::span<const PeerProgress
         is_too_old ? why_too_old(*follower.versions, cluster) : why_held_back(*follower.versions, own_.newest);
     if (reason.empty()) continue;
     if (reasons_[follower.id] != reason && is_too_old) {
-      reporter_.log(LogLevel::warning, "node {} is refused: it {}. Upgrade it or remove it", follower.id.value, reason);
+      // For a release before the floor, the reason has the step.
+      reporter_.log(LogLevel::warning, "node {} is refused: it {}{}", follower.id.value, reason,
+                    follower.versions->supports({}) ? ". Upgrade it or remove it" : "");
     } else if (reasons_[follower.id] != reason) {
       reporter_.log(LogLevel::info, "the cluster keeps its version, because node {} {}", follower.id.value, reason);
     }
