@@ -171,6 +171,7 @@ TEST_CASE("nodes can have different options") {
 TEST_CASE("a stopping node is up until it has stopped and loses no accepted write") {
   Cluster cluster;
   cluster.simulation.start_all();
+  REQUIRE(cluster.write("first"));  // during the bootstrap, a leader accepts no write
   const NodeId leader = cluster.elect();
   std::vector<std::error_code> ends;
   cluster.simulation.propose(leader, Bytes("x"), {},

@@ -1,8 +1,11 @@
 // Each fault of the network happens, is reported to the watcher, and follows from the seed.
 #include <algorithm>
 #include <functional>
+#include <optional>
 #include <set>
+#include <utility>
 
+#include "codec/rpc_codec.hpp"
 #include "simulation_fixture.hpp"
 #include "support/catch.hpp"
 
@@ -156,7 +159,12 @@ TEST_CASE("in a ring each node reaches only its neighbours") {
   cluster.simulation.start_all();
   cluster.simulation.run_for(20s);
   CHECK(cluster.recorder.delivered.size() > 100);
+  std::optional<Message> relayed;  // a watcher gets it directly after its carrier
   for (const auto& [time, message] : cluster.recorder.delivered) {
+    if (std::exchange(relayed, std::nullopt) == message) continue;
+    for (const rpc::Rpc& each : codec::unpack(message).rpcs) {
+      if (const auto* const carried = std::get_if<rpc::Relayed>(&each.body)) relayed = carried->message;
+    }
     const std::uint64_t distance = (message.route.to.value + 5 - message.route.from.value) % 5;
     REQUIRE((distance == 1 || distance == 4));
   }
