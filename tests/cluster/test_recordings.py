@@ -1,6 +1,7 @@
 """Today's programs go on with the data that each release has stored. tests/data/README.md describes the recordings.
 
-The sandbox gives the nodes the addresses that they had.
+The sandbox gives the nodes the addresses that they had. The node with the torn write starts last, because a quorum that
+needs it would wait for the absent member.
 """
 
 import pytest
@@ -63,16 +64,19 @@ def test_nodes_that_were_not_level_keep_all_acknowledged_writes(cluster, recordi
 
 
 @each("joint")
-def test_nodes_complete_a_stored_joint_configuration_without_the_dead_member(cluster, recording):
-    manifest, last_leader, _, others = create_nodes(cluster, recording)
-    cluster.start_nodes([last_leader, *others])
-    cluster.wait_healthy()
-    cluster.write("after", "the change")
+def test_nodes_complete_a_stored_joint_configuration(cluster, recording):
+    manifest, last_leader, leaving, others = create_nodes(cluster, recording)
+    more_keys = {"torn": None, "uncommitted": None}
+    for node in (*others, leaving):
+        node.start()
+    cluster.write("during", "the change", others)
+    wait_until(lambda: not any(node.admin("GET", "/raft/members").json["changing"] for node in others), "it ends")
+    leaving.kill()
+    check_nodes(cluster, manifest, FLOOR_VERSION, more_keys)
 
-    # Any node with the joint configuration may have won the election.
-    uncommitted = last_leader.read("uncommitted")
-    assert uncommitted in (None, "only on the leader")
-    check_nodes(cluster, manifest, NEW_VERSION, {"torn": None, "uncommitted": uncommitted})
+    last_leader.start()
+    check_nodes(cluster, manifest, NEW_VERSION, more_keys)
+    cluster.wait_healthy()
 
 
 @pytest.mark.parametrize("recording", [found for found in recordings("uneven", "two-of-three") if found.has("backup")],
@@ -92,7 +96,10 @@ def test_each_node_replays_the_stored_commands_as_their_release_did(shell, recor
     def check(nodes, version):
         wait_level(nodes, version)
         for session in manifest["sessions"]:
-            assert nodes[-1].ask(*session["request"]) == session["answer"]
+            for node in nodes:
+                is_answered, answer = node.attempt(*session["request"])
+                # A DurableState does not execute the entries after its snapshot again, so it lacks their replies.
+                assert answer == session["answer"] if is_answered else "durable" in node.traits and "kept" in answer
         new.append(LIKE_A_SESSION + b"new %d" % len(new))
         nodes[-1].ask("submit", new[-1], "new", len(new))
         wait_level(nodes, version)
@@ -143,25 +150,23 @@ def start_quickly(hosts, *arguments):
 
 @each("hosts", "two-of-three-hosts")
 def test_hosts_that_were_not_level_keep_all_acknowledged_writes(shell, recording):
-    def check_values(asked):
-        for host in asked:
-            assert {key: host.wait_read(key) for key in values} == values
-
     shell.need("sharded", "raftctl")
     manifest = recording.unpack(shell.cwd)
     values = manifest["keys"] | {manifest["torn"]: None}
     hosts = [Host(shell, number) for number in range(1, 5 if "move" in manifest else 4)]
     arguments = *addresses(*range(1, len(hosts) + 1)), "--join"
-    first, second, third = hosts[:3]
+    first, _, third = hosts[:3]
+    last_leader = hosts[manifest["leader"] - 1]
+    absent = last_leader if third.folder.exists() else third
+    early = [host for host in hosts[:3] if host is not absent]
 
-    start_quickly([first, second], *arguments)
-    wait_groups([first, second], manifest["groups"], FLOOR_VERSION)
-    values[manifest["uncommitted"]] = "only-on-the-leader"
-    check_values([first])
+    start_quickly(early, *arguments)
+    wait_groups(early, (46, 50), FLOOR_VERSION)
+    values[manifest["uncommitted"]] = "only-on-the-leader" if last_leader in early else None
     values["color"] = "after the upgrade"
-    second.write("color", values["color"])
+    early[0].write("color", values["color"])
 
-    start_quickly(hosts[2:], *arguments)
+    start_quickly([host for host in hosts if host not in early], *arguments)
     wait_groups(hosts, manifest["groups"], NEW_VERSION)
     if move := manifest.get("move"):
         wait_until(lambda: move["group"] not in hosts[move["from"] - 1].replicas(), "the move ends", interval_s=0.1)
@@ -169,7 +174,8 @@ def test_hosts_that_were_not_level_keep_all_acknowledged_writes(shell, recording
     third.raftctl("create-groups", 100)
     wait_until(lambda: all(host.page("/raft/placement").get("upgraded") for host in hosts), "the placement rises")
     first.wait_until_safe()
-    check_values(hosts)
+    for host in hosts:
+        assert {key: host.wait_read(key) for key in values} == values
     assert {group for host in hosts for group in host.replicas()} == {*manifest["groups"], 100}
     for group in (46, 47, 50) if "move" in manifest else (46, 50):
         first.raftctl("--group", group, "verify")

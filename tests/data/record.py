@@ -24,6 +24,7 @@ Files = dict[Path, bytes]
 VERSIONS = {1: 2, 2: 2, 3: 3, 4: 4, 5: 5, 6: 6, 7: 6, 8: 7, 9: 8, 10: 9, 11: 10}
 POSITION = ("lastApplied", "logBaseIndex", "lastLogIndex", "snapshotIndex", "clusterVersion", "stateMachineVersion")
 SECTOR_BYTES = 512
+HEAD_BYTES = 8 << 20  # no story writes further into a file
 TORN_VALUE = "t" * 20_000
 # Keys of the example `sharded`, by group.
 KEYS = {46: ["k7", "k41", "k181", "k334"], 47: ["k74", "k202", "k208", "k282"], 48: ["k68"], 49: ["k6", "k82"],
@@ -44,7 +45,11 @@ def position(status: dict[str, Any]) -> dict[str, Any]:
 
 
 def files_in(folder: Path) -> Files:
-    return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+    def head_of(path: Path) -> bytes:
+        with path.open("rb") as file:
+            return file.read(HEAD_BYTES)
+
+    return {path: head_of(path) for path in folder.rglob("*") if path.is_file()}
 
 
 def wait_stored(folder: Path, text: str) -> None:
@@ -58,7 +63,10 @@ def tear(folder: Path, before: Files) -> None:
     cut = (after[log].index(TORN_VALUE.encode()) + len(TORN_VALUE) // 2) // SECTOR_BYTES * SECTOR_BYTES
     assert after.keys() == before.keys(), "the write has begun a new file"
     for path, content in before.items():
-        path.write_bytes(after[log][:cut] + content[cut:] if path == log else content)
+        with path.open("r+b") as file:
+            file.write(after[log][:cut] + content[cut:] if path == log else content)
+            if len(content) < HEAD_BYTES:
+                file.truncate()
 
 
 # --- Clusters of the kvserver -----------------------------------------------------------------------------------------
@@ -136,13 +144,14 @@ def record_nodes(stage: Stage, storage: str, *, is_joint: bool = False, all_star
     impatient.put("uncommitted", "only on the leader")
     wait_stored(leader.folder, "only on the leader")
     manifest["nodes"][leader.name] = position(leader.status())
-    leader.pause()
-    before = files_in(leader.folder)
-    leader.resume()
-    impatient.put("torn", TORN_VALUE)
-    wait_stored(leader.folder, TORN_VALUE)
-    leader.kill()
-    tear(leader.folder, before)
+    if all_start:
+        leader.pause()
+        before = files_in(leader.folder)
+        leader.resume()
+        impatient.put("torn", TORN_VALUE)
+        wait_stored(leader.folder, TORN_VALUE)
+        leader.kill()
+        tear(leader.folder, before)
 
     first, second, last = (manifest["nodes"][node.name] for node in (leader, follower, behind))
     assert first["snapshotIndex"] != second["snapshotIndex"], manifest["nodes"]
@@ -239,24 +248,26 @@ def note_positions(host: Host, manifest: Manifest) -> None:
     manifest.setdefault("hosts", {})[host.name] = {group: position(each) for group, each in statuses.items() if each}
 
 
-def end_with_a_tail(leader: Host, follower: Host, manifest: Manifest, group: int) -> None:
-    """Leaves an uncommitted command and a torn one on the leader of the group."""
+def end_with_a_tail(hosts: Sequence[Host], manifest: Manifest, *, tears: bool = True) -> None:
+    """Leaves an uncommitted command and a torn one on the leader of group 50."""
     def begin_write(key: str, value: str) -> None:
         fetch("PUT", f"{leader.url}/values?key={key}", value.encode(), timeout_s=0.1)
         wait_stored(leader.folder, value)
 
-    assert status_of(leader, group)["state"] == "leader"
+    leader, follower = sorted(hosts, key=lambda host: status_of(host, 50)["state"] != "leader")
     note_positions(follower, manifest)
     follower.process.crash()
-    manifest |= {"leader": leader.number, "uncommitted": KEYS[group][-2], "torn": KEYS[group][-1]}
+    manifest |= {"leader": leader.number, "uncommitted": KEYS[50][-2], "torn": KEYS[50][-1]}
     begin_write(manifest["uncommitted"], "only-on-the-leader")
     note_positions(leader, manifest)
-    leader.pause()
-    before = files_in(leader.folder)
-    leader.resume()
-    begin_write(manifest["torn"], TORN_VALUE)
+    if tears:
+        leader.pause()
+        before = files_in(leader.folder)
+        leader.resume()
+        begin_write(manifest["torn"], TORN_VALUE)
+        leader.process.crash()
+        tear(leader.folder, before)
     leader.process.crash()
-    tear(leader.folder, before)
 
 
 def record_unplaced_hosts(stage: Stage) -> Manifest:
@@ -274,8 +285,7 @@ def record_unplaced_hosts(stage: Stage) -> Manifest:
         first.write(KEYS[46][1], "v" * 60_000)
     write_values(first, manifest, KEYS[46] + KEYS[47] + KEYS[50][:4], "b")
     wait_groups_level([first, second], list(KEYS))
-    leader, follower = sorted((first, second), key=lambda host: status_of(host, 50)["state"] != "leader")
-    end_with_a_tail(leader, follower, manifest, 50)
+    end_with_a_tail([first, second], manifest)
     return manifest
 
 
@@ -330,7 +340,6 @@ def record_placed_hosts(stage: Stage) -> Manifest:
     manifest["move"] = {"group": 47, "from": 3, "to": 4}
 
     write_values(first, manifest, KEYS[49] + KEYS[50][:1], "c")
-    first.raftctl("--group", 50, "transfer", 1)
     wait_groups_level([first, second, third], [46, 47, 50])
     note_positions(third, manifest)
     third.process.crash()
@@ -343,7 +352,7 @@ def record_placed_hosts(stage: Stage) -> Manifest:
     write_values(first, manifest, KEYS[50][:2], "f")
     wait_groups_level([first, second], [50])
     manifest["placement"] = first.page("/raft/placement")
-    end_with_a_tail(first, second, manifest, 50)
+    end_with_a_tail([first, second], manifest)
     return manifest
 
 
@@ -359,8 +368,7 @@ def record_hosts_without_the_third(stage: Stage) -> Manifest:
         assert host.ask("POST", "/raft/snapshot?group=50", b"{}").status == 200
     manifest["placement"] = first.page("/raft/placement")
     assert not manifest["placement"]["upgraded"]
-    leader, follower = sorted(hosts, key=lambda host: status_of(host, 50)["state"] != "leader")
-    end_with_a_tail(leader, follower, manifest, 50)
+    end_with_a_tail(hosts, manifest, tears=False)
     return manifest
 
 

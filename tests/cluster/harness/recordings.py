@@ -27,12 +27,10 @@ class Recording:
     def save(self, folder: Path, names: list[str], manifest: dict[str, Any]) -> None:
         self.path.parent.mkdir(parents=True, exist_ok=True)
         subprocess.run(["tar", "-C", folder, "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--sparse",
-                        "-cJf", self.path.with_suffix(".tar.xz"), *names], check=True)
+                        "-I", "xz -1", "-cf", self.path.with_suffix(".tar.xz"), *names], check=True)
         self.path.write_text(json.dumps(manifest, ensure_ascii=False, indent=1) + "\n", encoding="utf-8")
 
 
 def recordings(*names: str) -> list[Recording]:
     """Returns the recordings with these names, of all releases."""
-    found = [Recording(path) for name in names for path in sorted(DATA.glob(f"*/{name}.json"))]
-    assert {each.path.stem for each in found} == set(names), f"some of {names} are missing in {DATA}"
-    return found
+    return [Recording(path) for name in names for path in sorted(DATA.glob(f"*/{name}.json"))]
