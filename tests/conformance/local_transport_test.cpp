@@ -298,7 +298,8 @@ TEST_CASE("the suite finds a transport that calls the sink after stop") {
 
 TEST_CASE("the suite finds a transport that drops replies to nodes that are not peers") {
   CHECK(failures(broken_setup<Unfriendly>()) ==
-        std::set<std::string>{"a request from a node that is not a peer is delivered, and its reply returns"});
+        std::set<std::string>{"a request from a node that is not a peer is delivered, and its reply returns",
+                              "an auxiliary RPC from a node that is not a peer is answered"});
 }
 
 TEST_CASE("the suite finds a transport that does not report lost messages") {
