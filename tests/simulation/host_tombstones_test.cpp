@@ -61,7 +61,7 @@ TEST_CASE("the tombstone of a fork or a torn write demands an entry of the next 
   hosting::Tombstones tombstones;
   REQUIRE_FALSE(files.create_directories("/founded"));
   REQUIRE_FALSE(tombstones.open(files, "/founded"));
-  REQUIRE_FALSE(tombstones.add_for(*store.logs(), groups, is_forked ? Log::forked : Log::plain).has_value());
+  REQUIRE(tombstones.add_for(*store.logs(), groups, is_forked ? Log::forked : Log::plain).has_value());
   CHECK(tombstones.find(groups.front()) == core::Tombstone{Term{4}, {LogIndex{}, Term{4}}});
 }
 
