@@ -136,7 +136,7 @@ def record_nodes(stage: Stage, storage: str, *, is_joint: bool = False, all_star
         [third], goal = more, leader.status()["lastLogIndex"] + 1
         follower.pause()
         impatient.admin("DELETE", f"/raft/members?id={behind.name}")
-        wait_until(lambda: leader.status()["matchIndex"][third.name] == goal, f"{third.name} has the goal")
+        wait_until(lambda: bool(leader.status()["matchIndex"][third.name] == goal), f"{third.name} has the goal")
         kill(third)
         follower.resume()
         wait_stored(follower.folder, '"outgoingVoters":[{')
@@ -188,7 +188,7 @@ def record_journal(stage: Stage, *, rises: bool) -> Manifest:
     commands: list[bytes] = []
     sessions: list[Manifest] = []
     has_feed = stage.format >= 8 and rises and not stage.earlier
-    traits = [["feed"] if has_feed else [], ["durable"] if stage.format >= 7 else [], []]
+    traits: list[list[str]] = [["feed"] if has_feed else [], ["durable"] if stage.format >= 7 else [], []]
     first, second, third = nodes = [JournalNode(stage.shell, number, traits[number - 1]) for number in (1, 2, 3)]
     restart(stage.earlier[0] if stage.earlier else stage.programs, 2)
     write(b"a", 2)
@@ -254,7 +254,7 @@ def end_with_a_tail(hosts: Sequence[Host], manifest: Manifest, *, tears: bool = 
         fetch("PUT", f"{leader.url}/values?key={key}", value.encode(), timeout_s=0.1)
         wait_stored(leader.folder, value)
 
-    leader, follower = sorted(hosts, key=lambda host: status_of(host, 50)["state"] != "leader")
+    leader, follower = sorted(hosts, key=lambda host: str(status_of(host, 50)["state"]) != "leader")
     note_positions(follower, manifest)
     follower.process.crash()
     manifest |= {"leader": leader.number, "uncommitted": KEYS[50][-2], "torn": KEYS[50][-1]}
