@@ -20,10 +20,10 @@ using libraft::test::CoreNode;
 constexpr std::size_t kMovesMax = 1500;
 constexpr std::size_t kMessagesMax = 200;
 
-CoreOptions options_of(Choices& choices) {
+base::CoreSettings options_of(Choices& choices) {
   const std::uint8_t first = choices.byte();
   const std::uint8_t second = choices.byte();
-  CoreOptions options;
+  base::CoreSettings options;
   options.trailing_entries = first % 5;
   if (first & 0x80) options.trailing_entries_for_followers_max = first / 8 % 5;
   options.snapshot_after_entries = first % 3 == 0 ? 0 : 2 + second % 7;
@@ -38,7 +38,7 @@ CoreOptions options_of(Choices& choices) {
 
 class Schedule {
  public:
-  Schedule(std::size_t nodes, const CoreOptions& options, std::uint64_t seed, Choices choices)
+  Schedule(std::size_t nodes, const base::CoreSettings& options, std::uint64_t seed, Choices choices)
       : cluster_(nodes, options, seed), choices_(choices) {}
 
   void run() {
@@ -151,7 +151,7 @@ std::vector<std::string> libraft::fuzz::seeds() {
 int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   Choices choices(data, size);
   const std::size_t nodes = 1 + choices.below(5);
-  const CoreOptions options = options_of(choices);
+  const base::CoreSettings options = options_of(choices);
   const std::uint64_t seed = choices.byte();
   Schedule(nodes, options, seed, choices).run();
   return 0;
