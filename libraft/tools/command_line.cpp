@@ -1,8 +1,8 @@
 #include "command_line.hpp"
 
-#include "base/parse_number.hpp"
 #include "base/printable.hpp"
 #include "base/text/edit_distance.hpp"
+#include "base/text/parse_number.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -169,6 +169,7 @@ def test_a_node_that_a_stranger_has_stopped_resumes_when_that_is_gone(cluster):
     for node in cluster.nodes:
         del node.env["PEER_IDS"]  # so that its port names each node, with or without peers
     cluster.start_nodes([stranger])
+    cluster.write("early", "served", among=[stranger])  # a node without a committed entry would give way itself
     stranger.stop()
     cluster.start_nodes(founders)
     values = cluster.write_keys("kept", 2, among=founders)

@@ -16,7 +16,9 @@ struct WithDisks {
   }
 
   [[nodiscard]] CoreNode& node(std::uint64_t id) { return cluster.node(id); }
-  [[nodiscard]] Configuration configuration(std::uint64_t id) { return members_in(node(id).core->configuration().value); }
+  [[nodiscard]] Configuration configuration(std::uint64_t id) {
+    return members_in(node(id).core->configuration().value);
+  }
   /// The voters with the disks that they have now; those that are not named have none.
   [[nodiscard]] std::vector<Peer> recorded(const std::set<std::uint64_t>& ids) {
     std::vector<Peer> voters = peers({1, 2, 3});

@@ -1,8 +1,9 @@
 // QuotaTracker: a file system that believes a failed write more than the free space which the system reports.
 //
-// The system does not report every quota, such as that of a user or of a btrfs subvolume. If a write finds no space
-// although the system reports room for it, the tracker takes the directory for full. From then on, it counts the bytes
-// that files there take and give back. To notice more room, it tries to reserve some while nothing is written.
+// The system does not report every quota, such as that of a user, or of several btrfs subvolumes together. If a write
+// finds no space although the system reports room for it, the tracker takes the directory for full. From then on, it
+// counts the bytes that files there take and give back. To notice more room, it tries to reserve some while nothing is
+// written.
 #pragma once
 
 #include "storage/forwarding_files.hpp"

@@ -1,4 +1,4 @@
-#include "base/parse_number.hpp"
+#include "base/text/parse_number.hpp"
 
 #include "support/catch.hpp"
 

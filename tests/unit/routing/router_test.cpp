@@ -1,8 +1,8 @@
 // A router without replicas, in virtual time. The test plays the other host.
 #include "routing/router.hpp"
 
-#include "unit/node/fake_runtime.hpp"
 #include "support/catch.hpp"
+#include "unit/node/fake_runtime.hpp"
 
 #include <algorithm>
 #include <chrono>

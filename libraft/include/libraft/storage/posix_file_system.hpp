@@ -19,8 +19,8 @@ namespace libraft {
 /// - It does not follow symbolic links.
 /// - If the device or a quota is full, functions return `errc::no_space`. Other errors have the error number of the
 ///   system.
-/// - `free_bytes` asks statvfs(3), which does not show every quota. If a write in that directory has failed
-///   although it showed room for it, `free_bytes` counts from that failure on, until more space can be reserved.
+/// - `free_bytes` asks statvfs(3), and btrfs for the quota of a subvolume. If a write in that directory has failed
+///   although they showed room for it, `free_bytes` counts from that failure on, until more space can be reserved.
 /// - `lock` uses flock(2). On a network file system, this lock may not work between machines: keep logs on local disks.
 /// - On Linux, `read_from_device` uses O_DIRECT. If the file system refuses or ignores that, it drops the cached bytes
 ///   instead. macOS and FreeBSD may still answer from their cache.

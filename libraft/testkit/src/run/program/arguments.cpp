@@ -1,6 +1,6 @@
 #include "run/program/arguments.hpp"
 
-#include "base/parse_number.hpp"
+#include "base/text/parse_number.hpp"
 #include "base/to_size.hpp"
 
 #include <fmt/format.h>
