@@ -18,6 +18,7 @@ function(libraft_test_options name)
                                         Asio::Asio)  # whose macros must match the precompiled header
   libraft_warnings(${name})
   libraft_has_small_numbers(${name})
+  target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:Clang>:-Wno-c2y-extensions>)  # Catch2 2 uses __COUNTER__
   if(NOT MSVC)
     target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-Og>)  # more would only make the build slower
   endif()

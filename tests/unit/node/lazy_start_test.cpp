@@ -1,4 +1,5 @@
 // Nodes with a durable state open their storage lazily, and find the damage of the rest later.
+#include "storage/shared/shared_log.hpp"
 #include "support/counted_reads.hpp"
 #include "support/forwarding_storage.hpp"
 #include "support/stored_list.hpp"

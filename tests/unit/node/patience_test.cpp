@@ -1,5 +1,6 @@
 // Whole nodes after two faults: the power fails, and corruption takes the last write from all disks but one.
 #include "filtered_transport.hpp"
+#include "storage/shared/shared_log.hpp"
 #include "wal_world.hpp"
 
 #include <libraft/storage/shared_log.hpp>

@@ -1,4 +1,5 @@
 // Whole nodes on a shared log, which repair their group from their peers and from their own state.
+#include "storage/shared/shared_log.hpp"
 #include "support/forwarding_storage.hpp"
 #include "wal_world.hpp"
 
