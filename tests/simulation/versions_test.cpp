@@ -53,7 +53,7 @@ TEST_CASE("a placed group that is created while a host is down begins at the ver
   const auto has_risen = [&caller] { return caller.status({}).versions.cluster == kNewestClusterVersion; };
   REQUIRE(scene.fleet.run_until(has_risen, kPatience));
   scene.faults.hold_down(scene.victim().id(), kLongOutage);
-  constexpr GroupId kLate{2};
+  static constexpr GroupId kLate{2};
   scene.calls.create(caller, kLate);
   REQUIRE(scene.fleet.run_until([&caller] { return caller.status(kLate).applied != LogIndex{}; }, kPatience));
   CHECK(caller.status(kLate).configuration.voters.size() == 3);

@@ -78,7 +78,8 @@ TimerThread::TimerThread()
 
 TimerThread::~TimerThread() {
   if (fork_.is_inherited()) {
-    static_cast<void>(new std::pair(context_, std::move(thread_)));  // a child of fork() has no such thread
+    // NOLINTNEXTLINE(bugprone-unhandled-exception-at-new): a child of fork() has no such thread to join
+    static_cast<void>(new std::pair(context_, std::move(thread_)));
     return;
   }
   context_->release();

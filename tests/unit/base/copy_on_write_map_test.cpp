@@ -80,7 +80,7 @@ TEST_CASE("an empty CopyOnWriteMap has nothing to find, erase or visit") {
   CopyOnWriteMap map;
   CHECK_FALSE(map.find(""));
   CHECK_FALSE(map.erase(""));
-  CHECK(map.capture().size() == 0);
+  CHECK(map.capture().empty());
   CHECK(pairs_of(map.capture()).empty());
 }
 
@@ -96,7 +96,7 @@ TEST_CASE("consuming a view visits its pairs in order, and leaves its copies and
     return std::error_code{};
   }));
   CHECK(visited == expected);
-  CHECK(view.size() == 0);
+  CHECK(view.empty());
   CHECK(pairs_of(view).empty());
   CHECK(pairs_of(copy) == expected);
   CHECK(copy.consume([](const CopyOnWriteMap::Pair&) { return make_error_code(libraft::errc::cancelled); }) ==

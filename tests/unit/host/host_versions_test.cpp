@@ -129,7 +129,7 @@ TEST_CASE_METHOD(FoundingHosts, "the version of the placement proves nothing abo
     start(std::move(setup));
   }
   join();
-  const auto added = running[1]->placement().async_add_host(all.back(), {}, asio::use_future);
+  static_cast<void>(running[1]->placement().async_add_host(all.back(), {}, asio::use_future));
   for (const std::size_t id : {1u, 2u})
     REQUIRE(comes_true([&] { return running.at(id)->placement().status().hosts.size() == 3; }));
   create_on_all({{1}});

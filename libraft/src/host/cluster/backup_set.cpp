@@ -99,7 +99,8 @@ class SetReader {
       std::string reason;
       const Result<BackupInfo> info = verify_backup(part, &reason);
       if (!info)
-        return failed(info.error() == errc::malformed ? errc::corrupt_data : info.error(), where + ": " + reason);
+        return failed(info.error() == errc::malformed ? errc::corrupt_data : info.error(),
+                      fmt::format("{}: {}", where, reason));
       const bool is_in_order = contents.parts.empty() || contents.parts.back().info.source.group < info->source.group;
       if (!is_in_order || info->size != base::get_number(*size, 0))
         return failed(errc::corrupt_data, where + " is damaged");

@@ -20,7 +20,7 @@ void sleep_on(PCONDITION_VARIABLE condition, PSRWLOCK guard, Condition::Lock& lo
 }  // namespace
 
 Condition::Condition() = default;
-Condition::~Condition() = default;
+Condition::~Condition() {}  // other systems have something to destroy
 
 void Condition::notify_one() noexcept {
   ::AcquireSRWLockExclusive(reinterpret_cast<PSRWLOCK>(&guard_));

@@ -58,7 +58,7 @@ class SegmentStorage : public Storage {
   std::error_code run_write(Write write) try {
     return end_write(write());
   } catch (...) {
-    end_write(failed(errc::io_error, base::exception_text("an exception has ended a write: ")));
+    static_cast<void>(end_write(failed(errc::io_error, base::exception_text("an exception has ended a write: "))));
     throw;
   }
   void clear_errors();
