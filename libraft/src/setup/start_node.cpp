@@ -1,9 +1,9 @@
 #include <libraft/start_node.hpp>
 
+#include "base/api/host_folder.hpp"
 #include "base/peer_address.hpp"
 #include "platform/condition.hpp"
 #include "setup/stop_signals.hpp"
-#include "storage/host_folder.hpp"
 
 #include <libraft/storage/posix_file_system.hpp>
 #include <libraft/storage/wal_storage.hpp>
@@ -74,7 +74,7 @@ StartedNode start_node(NodeSetup setup, std::unique_ptr<StateMachine> state_mach
   if (setup.folder.empty() && !setup.make_storage) {
     return refuse("`folder` is empty. Give each node a folder of its own");
   }
-  if (!setup.make_storage && storage::is_folder_of_host(*posix_file_system(), setup.folder)) {
+  if (!setup.make_storage && base::is_folder_of_host(*posix_file_system(), setup.folder)) {
     return refuse(setup.folder + " has the data of a host, which a single node cannot open. Choose another `folder`");
   }
 

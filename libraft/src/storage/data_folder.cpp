@@ -1,11 +1,11 @@
 #include <libraft/storage/data_folder.hpp>
 
+#include "base/api/host_folder.hpp"
 #include "base/printable.hpp"
 #include "platform/errors.hpp"
 #include "platform/files.hpp"
 #include "platform/paths.hpp"
 #include "storage/backup.hpp"
-#include "storage/host_folder.hpp"
 #include "storage/opened_storage.hpp"
 #include "storage/replacement.hpp"
 
@@ -80,7 +80,7 @@ Result<std::filesystem::path> DataFolder::prepare() {
   if (const std::error_code error = platform::check_folder_access(text_of(path_))) {
     return fail(error, explain_folder_error(error));
   }
-  if (storage::is_folder_of_host(*posix_file_system(), text_of(path_))) {
+  if (base::is_folder_of_host(*posix_file_system(), text_of(path_))) {
     return fail(errc::invalid_argument,
                 {FolderProblem::Cause::folder,
                  text_of(path_) + " has the data of a host, which a single node cannot open. Choose another folder."});

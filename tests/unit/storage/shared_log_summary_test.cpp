@@ -48,8 +48,8 @@ struct LazyGroups : Groups {
 }  // namespace
 
 TEST_CASE("a start of a shared log reads neither the snapshots nor the full segments of lazily opened groups") {
-  constexpr std::uint64_t kFileBytes = 256u << 10;
-  LazyGroups groups(kFileBytes);
+  constexpr std::uint64_t kSegmentBytes = 256u << 10;
+  LazyGroups groups(kSegmentBytes);
   groups.append(150, 1, 10'000);
   groups.run(1, Do().snapshot(100, 1, std::string(1u << 20, 's')));
   groups.crash(1);
@@ -58,7 +58,7 @@ TEST_CASE("a start of a shared log reads neither the snapshots nor the full segm
   groups.open();
   REQUIRE(groups[1].read({150}, {150}, 1));
   if (groups.settings.may_open_lazily) {
-    CHECK(groups.counted.take() < 4 * kFileBytes);  // the last file is read several times
+    CHECK(groups.counted.take() < 4 * kSegmentBytes);  // the last file is read several times
   } else {
     CHECK(groups.counted.take() > 4'000'000);
     CHECK(groups.summaries().empty());

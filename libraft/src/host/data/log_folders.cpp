@@ -1,6 +1,6 @@
 #include "host/data/log_folders.hpp"
 
-#include "storage/host_folder.hpp"
+#include "base/api/host_folder.hpp"
 
 #include <fmt/format.h>
 
@@ -69,7 +69,7 @@ Expected<> LogFolders::open_all() {
   for (const Folder& folder : folders_) {
     const std::size_t before = lost_logs_.size();
     if (auto done = find_lost_logs(folder); !done) return done;
-    if (lost_logs_.size() != before && !storage::is_folder_of_host(files_, folder.path)) ++unfinished;
+    if (lost_logs_.size() != before && !base::is_folder_of_host(files_, folder.path)) ++unfinished;
   }
   for (const std::string& path : lost_logs_)
     note(path + " has a log that could not be opened. Until you discard it, `create` bootstraps no group");
@@ -101,12 +101,12 @@ Expected<> LogFolders::find_lost_logs(const Folder& folder) {
 std::vector<std::string> LogFolders::doubts_about(const List& listed, const List& lost) const {
   std::vector<std::string> doubts;
   const Folder& first = folders_.front();
-  if (!listed.empty() && !storage::is_folder_of_host(files_, first.path)) doubts.push_back(first.path + " has no log");
+  if (!listed.empty() && !base::is_folder_of_host(files_, first.path)) doubts.push_back(first.path + " has no log");
   for (const auto& item : listed) {
     const auto is_it = [&](const Folder& each) {
       // A folder that returns hides the one that has stood in for it.
       const bool has_returned = lost.contains(each.id) && each.path == item.second;
-      return (each.id == item.first || has_returned) && storage::is_folder_of_host(files_, each.path);
+      return (each.id == item.first || has_returned) && base::is_folder_of_host(files_, each.path);
     };
     if (item.first.front() == kPendingSign || std::any_of(folders_.begin(), folders_.end(), is_it)) continue;
     doubts.push_back(fmt::format(
@@ -158,7 +158,7 @@ Expected<> LogFolders::open_log(std::size_t number) {
   }
   if (error) return failed(error, folder.log->error_detail());
   // A new log may wait for space. But a folder with an id and without a log would count as lost after a restart.
-  if (folders_.size() > 1 && !storage::is_folder_of_host(files_, folder.path))
+  if (folders_.size() > 1 && !base::is_folder_of_host(files_, folder.path))
     return failure_of(errc::no_space, folder.path);
   note(folder.log->error_detail());
   const std::vector<GroupId> groups = folder.log->groups();

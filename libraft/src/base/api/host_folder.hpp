@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <string>
 
-namespace libraft::storage {
+namespace libraft::base {
 
 /// Returns true if `folder` has the shared log of a host, and no data of a single node. Many programs have a subfolder
 /// `log` of their own, so its name alone proves nothing.
@@ -20,4 +20,4 @@ namespace libraft::storage {
   return has_log(folder + "/log") && !has_log(folder);
 }
 
-}  // namespace libraft::storage
+}  // namespace libraft::base
