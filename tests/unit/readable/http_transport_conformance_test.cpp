@@ -1,10 +1,13 @@
+#include "http_transport/http_transport.hpp"
 #include "support/catch.hpp"
 #include "support/raw_client.hpp"
+#include "support/slow_build.hpp"
 
 #include <libraft/testkit/transport_conformance.hpp>
 #include <libraft/transport/http_transport.hpp>
 
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -24,8 +27,11 @@ TEST_CASE("HttpTransport passes the conformance suite of transports") {
     addresses[id] = own_address() + ":" + std::to_string(kFirstPort + i);
     setup.members.push_back({id, addresses[id]});
   }
-  setup.endpoint = [&addresses](NodeId self, const std::vector<Peer>&) {
-    return libraft::http_transport({.listen = addresses.at(self)});
+  // A sanitizer needs seconds for the JSON of the largest message.
+  libraft::http::PeerTimeouts timeouts;
+  if (libraft::test::kIsSlowBuild) setup.deadline = timeouts.bulk *= 4;
+  setup.endpoint = [&addresses, timeouts](NodeId self, const std::vector<Peer>&) {
+    return std::make_unique<libraft::http::HttpTransport>(libraft::HttpOptions{.listen = addresses.at(self)}, timeouts);
   };
   libraft::testkit::run_transport_conformance(setup, [](const libraft::testkit::ConformanceCheck& check) {
     INFO(check.name << ": " << check.detail);
