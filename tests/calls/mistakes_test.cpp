@@ -1,6 +1,7 @@
 // A mistake of the program gives an error, and never a silent hang.
 #include "support/catch.hpp"
 #include "support/host_cluster.hpp"
+#include "support/latch.hpp"
 #include "unit/runtime/node_fixture.hpp"
 
 #include <asio/executor_work_guard.hpp>
@@ -9,7 +10,6 @@
 
 #include <atomic>
 #include <future>
-#include <latch>
 #include <optional>
 #include <thread>
 
@@ -48,7 +48,7 @@ struct BlockingObserver final : Observer {
   void on_event(const NodeEvent& event) noexcept override {
     if (std::holds_alternative<SnapshotTaken>(event)) may_return.wait();
   }
-  std::latch may_return{1};
+  test::Latch may_return{1};
 };
 
 }  // namespace
@@ -95,7 +95,7 @@ TEST_CASE("a node says that an observer blocks its protocol thread, and other no
 TEST_CASE_METHOD(hosts::HostCluster, "a host says that a handler blocks its worker") {
   GroupHost& host = start(setup_alone());
   create_on_all({{1}});
-  const auto may_return = std::make_shared<std::latch>(1);
+  const auto may_return = std::make_shared<test::Latch>(1);
   host.async_submit({1}, Bytes("up"), [may_return](std::error_code, const Applied&) { may_return->wait(); });
   CHECK(comes_true([&] { return lines->has("has not run for 5 s"); }));
   CHECK(host.summary().is_stuck);
@@ -108,8 +108,8 @@ TEST_CASE("a job that is destroyed in a handler, while its work waits for the no
   const auto lines = std::make_shared<hosts::LineCollector>();
   parts.components.logger = lines;
   auto node = parts.lead();
-  std::latch works(1);
-  std::latch handles(1);
+  test::Latch works(1);
+  test::Latch handles(1);
   std::atomic<bool> has_returned = false;
   std::optional<LeaderJob> job = node->while_leading([&, used = node.get()](const Leadership&) {
     works.count_down();

@@ -2,6 +2,7 @@
 #include <libraft/group_host.hpp>
 #include <libraft/storage/posix_file_system.hpp>
 #include <libraft/testkit/fault_file_system.hpp>
+#include "support/latch.hpp"
 
 #include "support/catch.hpp"
 #include "support/certificates.hpp"
@@ -12,7 +13,6 @@
 
 #include <filesystem>
 #include <future>
-#include <latch>
 #include <string>
 #include <vector>
 
@@ -55,8 +55,8 @@ TEST_CASE_METHOD(HostCluster, "hosts with different numbers of workers work toge
 
 TEST_CASE_METHOD(HostCluster, "the groups of sixteen workers run at the same time") {
   constexpr int kWorkers = 16;
-  std::latch all_run(kWorkers);
-  std::latch all_ended(kWorkers);
+  test::Latch all_run(kWorkers);
+  test::Latch all_ended(kWorkers);
   HostSetup setup = setup_alone();
   setup.budget.workers = kWorkers;
   GroupHost& host = start(setup);

@@ -1,5 +1,6 @@
 // How a RaftNode ends: stopped, destroyed with work in flight, failed. And the calls that would wait for themselves.
 #include <libraft/raft_node.hpp>
+#include "support/latch.hpp"
 
 #include "node_fixture.hpp"
 #include "support/catch.hpp"
@@ -8,7 +9,6 @@
 
 #include <atomic>
 #include <future>
-#include <latch>
 #include <memory>
 #include <mutex>
 #include <stdexcept>
@@ -84,8 +84,8 @@ struct Outcomes {
 
 TEST_CASE("the destructor completes each request in flight exactly once") {
   Single parts;
-  std::latch applying(1);
-  std::latch may_go_on(1);
+  test::Latch applying(1);
+  test::Latch may_go_on(1);
   std::atomic<bool> is_armed = false;
   parts.journal().on_apply = [&] {
     if (!is_armed.exchange(false)) return;

@@ -3,6 +3,7 @@
 #include "threads/thread_pool.hpp"
 
 #include "support/catch.hpp"
+#include "support/latch.hpp"
 
 #include <asio/local/connect_pair.hpp>
 #include <asio/local/stream_protocol.hpp>
@@ -12,7 +13,6 @@
 #include <chrono>
 #include <functional>
 #include <future>
-#include <latch>
 #include <memory>
 #include <optional>
 #include <thread>
@@ -133,8 +133,8 @@ TEST_CASE("the delays of many blocked threads do not add up") {
   // Leaves resting threads behind. Without them, the pool would start a thread for each section, without a delay.
   {
     constexpr int kThreads = 6;
-    const auto all = std::make_shared<std::latch>(kThreads + 1);
-    const auto ended = std::make_shared<std::latch>(kThreads);
+    const auto all = std::make_shared<test::Latch>(kThreads + 1);
+    const auto ended = std::make_shared<test::Latch>(kThreads);
     for (int i = 0; i < kThreads; ++i) {
       asio::post(stuck.pool.executor(), [all, ended] {
         {

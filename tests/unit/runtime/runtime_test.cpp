@@ -1,6 +1,7 @@
 // The runtime alone: lanes, the timer, and the end of it all.
 #include "runtime/asio_runtime.hpp"
 #include "support/catch.hpp"
+#include "support/latch.hpp"
 
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
@@ -10,7 +11,6 @@
 #include <chrono>
 #include <functional>
 #include <future>
-#include <latch>
 #include <thread>
 #include <vector>
 
@@ -54,7 +54,7 @@ TEST_CASE("jobs of a lane run one at a time and in order") {
   Bench bench(GENERATE(false, true));
   constexpr int kJobs = 1000;
   std::vector<int> order;  // unguarded: the lane is its guard
-  std::latch all(kJobs);
+  test::Latch all(kJobs);
   std::vector<FunctionJob> jobs(kJobs);
   for (int i = 0; i < kJobs; ++i) {
     jobs[static_cast<std::size_t>(i)].on_run = [&, i] {
@@ -236,7 +236,7 @@ TEST_CASE("some lanes may use the caller's executors and others threads of the n
 
   std::thread::id apply_thread;
   std::thread::id storage_thread;
-  std::latch both(2);
+  test::Latch both(2);
   FunctionJob apply([&] { apply_thread = std::this_thread::get_id(); }, [&] { both.count_down(); });
   FunctionJob storage([&] { storage_thread = std::this_thread::get_id(); }, [&] { both.count_down(); });
   on_protocol_lane(runtime, [&] {

@@ -1,13 +1,13 @@
 #include "threads/thread_pool.hpp"
 
 #include "support/catch.hpp"
+#include "support/latch.hpp"
 #include "threads/backlog.hpp"
 
 #include <asio/post.hpp>
 
 #include <chrono>
 #include <future>
-#include <latch>
 #include <memory>
 #include <stdexcept>
 #include <string>
@@ -18,8 +18,8 @@ namespace {
 
 TEST_CASE("as many functions run at once as threads may be active") {
   constexpr int kActive = 16;
-  std::latch all_run(kActive);
-  std::latch all_ended(kActive);
+  test::Latch all_run(kActive);
+  test::Latch all_ended(kActive);
   ThreadPool pool({.active_max = kActive});
   for (int i = 0; i < kActive; ++i) {
     pool.schedule(pool.executor(), [&] {
@@ -34,9 +34,9 @@ TEST_CASE("as many functions run at once as threads may be active") {
 TEST_CASE("other work goes on, however many functions block") {
   const auto pool = ThreadPool::shared();
   constexpr int kBlocked = 20;
-  std::latch all_block(kBlocked);
-  std::latch is_over(1);
-  std::latch all_ended(kBlocked);
+  test::Latch all_block(kBlocked);
+  test::Latch is_over(1);
+  test::Latch all_ended(kBlocked);
   for (int i = 0; i < kBlocked; ++i) {
     asio::post(pool->executor(), [&] {
       {
@@ -64,8 +64,8 @@ TEST_CASE("other work goes on, however many functions block") {
 }
 
 TEST_CASE("a function for another pool wakes a thread of that pool") {
-  std::latch has_run(1);
-  std::latch is_blocked(1);
+  test::Latch has_run(1);
+  test::Latch is_blocked(1);
   ThreadPool other({.relief_delay_max = std::chrono::hours(1)});
   ThreadPool pool({});
   other.schedule(other.executor(), [&] {

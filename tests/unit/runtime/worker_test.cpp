@@ -2,9 +2,9 @@
 #include "threads/worker.hpp"
 
 #include "support/catch.hpp"
+#include "support/latch.hpp"
 
 #include <functional>
-#include <latch>
 #include <list>
 #include <memory>
 #include <mutex>
@@ -51,7 +51,7 @@ TEST_CASE_METHOD(OneWorker, "the timers of a worker end in the order of their la
   };
   std::vector<Alarm> alarms(4);
   std::string order;
-  std::latch rung(2);
+  test::Latch rung(2);
   Doer doer(worker);
   doer.post([&] {
     const TimePoint now(worker.now().time_since_epoch());
@@ -125,8 +125,8 @@ TEST_CASE_METHOD(OneWorker, "the calls of each thread keep their order") {
 
 TEST_CASE_METHOD(OneWorker, "short jobs that block hold up neither the calls nor the jobs behind them") {
   constexpr int kBlocked = 5;
-  std::latch is_over(1);
-  std::latch has_passed(1);
+  test::Latch is_over(1);
+  test::Latch has_passed(1);
   int ended = 0;
   Doer actor(worker);
   actor.post([&] {
@@ -144,7 +144,7 @@ TEST_CASE_METHOD(OneWorker, "short jobs that block hold up neither the calls nor
 
 TEST_CASE_METHOD(OneWorker, "a call that throws costs no other call, and an actor that has ended gets none") {
   std::string order;
-  std::latch is_over(1);
+  test::Latch is_over(1);
   Doer actor(worker);
   actor.post([] { throw std::runtime_error("a bug"); });
   actor.post([&] {
