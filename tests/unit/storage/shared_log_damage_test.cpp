@@ -168,7 +168,7 @@ TEST_CASE("no damaged byte of a stopped shared log changes a group without an er
   int refusals = 0;
   for (const std::string& path : groups.disk.paths()) {
     const std::string bytes = *groups.disk.contents(path);
-    for (const std::size_t at : places_to_damage(bytes, kIsSlowBuild ? 67u : 7u)) {
+    for (const std::size_t at : places_to_damage(bytes, 7u)) {
       INFO(path << " at " << at);
       groups.disk.overwrite(path, at, std::string(1, static_cast<char>(bytes[at] ^ 0x10)));
       groups.open();
