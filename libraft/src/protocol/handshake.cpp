@@ -50,8 +50,12 @@ Handshake::Handshake(const CoreOptions& options, const CoreStart& start, Metadat
 bool Handshake::on_rpc(const Context& context, const rpc::Rpc& rpc) {
   const Routing& route = rpc.route;
   const bool is_answer = !rpc.is_request && !rpc.is_attached && !std::holds_alternative<rpc::ProbeReply>(rpc.body);
+  // Another cluster declines all RPCs but the handshake, so this node must still ask for that.
+  const bool is_declined_by_stranger =
+      std::holds_alternative<rpc::Declined>(rpc.body) && core::is_of_other_cluster(route, context.status.founder);
   // Anybody can send, so only members are remembered.
-  if (is_answer && core::is_member(context.members(), route.from)) replied_.insert(route.from);
+  if (is_answer && !is_declined_by_stranger && core::is_member(context.members(), route.from))
+    replied_.insert(route.from);
   if (judging_ == Judging::none && core::is_of_other_cluster(route, context.status.founder)) return true;
   if (std::holds_alternative<rpc::Recovered>(rpc.body) && is_superseded(context, route)) {
     context.out.actions.emplace_back(Revelation{Revelation::Kind::split_brain, route.from, route.founder});

@@ -195,6 +195,40 @@ TEST_CASE("a new node that has begun alone and the cluster that waits for it nam
   CHECK(leader.leads());
 }
 
+TEST_CASE("a follower asks an awaited voter for its handshake, also after that stranger has declined another RPC") {
+  NodeWorld world(3);
+  Member& stranger = world[3];
+  stranger.options.bootstrap = Configuration{{{stranger.id, {}}}, {}, {}};
+  world.network.disconnect(stranger.id);
+  world.create_and_start_all();
+  REQUIRE(world.run_until([&] { return stranger.leads() && (world[1].leads() || world[2].leads()); }));
+  Member& leader = world[world[1].leads() ? 1 : 2];
+  Member& follower = world[3 - leader.id.value];
+  stranger.propose("own");
+  leader.propose("kept");
+  world.pass(100ms);
+  leader.crash();
+
+  Transport* transport = nullptr;
+  stranger.wrap_transport = [&transport](std::unique_ptr<Transport> made) {
+    transport = made.get();
+    return made;
+  };
+  stranger.crash();
+  world.create_and_start(stranger);
+  world.run();
+  const Identity self = stranger.status().identity;
+  std::vector<Message> declined{codec::pack({{}, rpc::Declined{}, false})};
+  Routing& route = declined.front().route;
+  route.cluster = self.cluster;
+  route.from = self.node;
+  route.from_incarnation = route.founder = self.incarnation;
+  route.to = follower.id;
+  transport->send(declined);
+
+  CHECK(world.run_until([&] { return follower.status().failure.has_value(); }, 30s));
+}
+
 TEST_CASE("a reachable member vetoes a founding, even if it sends nothing by itself") {
   NodeWorld world(3);
   world.create_and_start_all();
