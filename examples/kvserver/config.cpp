@@ -30,22 +30,24 @@ constexpr std::array kVariables{
     Variable{"KV_TLS_KEY", "none", "PEM file with the private key of this node"},
     Variable{"KV_TLS_CA", "none", "PEM file with the CAs that sign the certificates of nodes and administrators"},
     Variable{"KV_HTTPS", "none", "HTTP ports that use TLS and demand a certificate: none, admin, client or all"},
-    Variable{"KV_TLS_CLIENT_CA", "KV_TLS_CA", "PEM file with the CAs for the client port; none admits every client"},
+    Variable{"KV_TLS_CLIENT_CA", "required with tcp, else KV_TLS_CA",
+             "PEM file with the CAs for the client port; none admits every client"},
     Variable{"KV_TLS_REQUIRE_MARK", "0", "1 makes each certificate of KV_TLS_CA without OU=administrator read-only"},
     Variable{"KV_ANONYMOUS_PROBES", "0", "1 answers /livez and /readyz over HTTPS without a client certificate"},
-    Variable{"KV_ALLOW_INSECURE", "0", "1 allows tcp to other machines without TLS"},
+    Variable{"KV_ALLOW_INSECURE", "0", "1 allows ports without TLS that other machines can reach"},
     Variable{"KV_BIND", "127.0.0.1", "IP address that both ports listen on"},
     Variable{"KV_CLUSTER", "the members' names", "name of the cluster; nodes of different clusters refuse each other"},
     Variable{"KV_ADVERTISE", "http://localhost:<KVSTORE_PORT>",
              "URL where clients reach this node; required if KV_BIND is 0.0.0.0 or ::"},
     Variable{"KV_ALLOWED_ORIGINS", "none",
-             "origins of web pages that may write, separated by commas: https://kv.example.com"},
+             "origins of web pages that may write, and other names of this node: https://kv.example.com,..."},
     Variable{"KV_REQUEST_TIMEOUT_MS", "3000", "longest time that a client's request waits, in milliseconds"},
     Variable{"KV_LOG_LEVEL", "info", "debug, info, warning or error"},
     Variable{"KV_ELECTION_TIMEOUT_MS", "1000",
              "time without a leader after which a node starts an election, in milliseconds"},
     Variable{"KV_HEARTBEAT_MS", "100", "time between two heartbeats of a leader, in milliseconds"},
-    Variable{"KV_FORWARD_WRITES", "0", "1 lets a follower accept writes instead of answering 409"},
+    Variable{"KV_FORWARD_WRITES", "0",
+             "1 lets a follower accept writes instead of answering 409, and makes reads linearizable"},
     Variable{"KV_HOLD_VERSION", "0", "1 keeps the cluster at its version, so that nodes can return to the old release"},
 };
 
@@ -95,6 +97,16 @@ std::vector<Member> Config::everyone() const {
 
 libraft::http::MemberAddresses Config::addresses() const {
   return {is_tcp ? std::optional(kTcpPortOffset) : std::nullopt, raft_scheme()};
+}
+
+std::vector<libraft::http::NodeUrl> Config::client_origins() const {
+  std::vector<libraft::http::NodeUrl> origins = allowed_origins;
+  std::string ignored;
+  for (const std::string& own : {advertise, self.raft_url}) {
+    if (const auto url = libraft::http::parse_node_url(own, ignored))
+      origins.push_back({"http", url->host, client_port});
+  }
+  return origins;
 }
 
 std::vector<libraft::ClusterId> Config::named_clusters() const {

@@ -43,6 +43,7 @@ class Loader : private Settings {
     config_.bind = ip_address("KV_BIND", config_.bind);
     load_adapters();
     load_advertise();
+    check_exposure();
     load_members();
     load_cluster();
     load_rest();
@@ -57,6 +58,7 @@ class Loader : private Settings {
   void check_tcp_port(const char* variable, std::uint16_t raft_port);
   void load_tls();
   void load_advertise();
+  void check_exposure();
   void load_members();
   std::vector<NodeUrl> peer_urls(const char* variable);
   void load_join(std::size_t peers);
@@ -116,14 +118,16 @@ void Loader::load_adapters() {
   config_.allow_insecure = flag("KV_ALLOW_INSECURE");
   config_.anonymous_probes = flag("KV_ANONYMOUS_PROBES");
   load_tls();
-  const bool is_local = config_.bind.starts_with("127.") || config_.bind == "::1";
-  if (config_.is_tcp && !is_local && !config_.tls && !config_.allow_insecure) {
-    fail(
-        fmt::format("KV_BIND: other machines can reach {}, and anyone who connects controls the cluster. Set "
-                    "KV_TLS_CERT, KV_TLS_KEY and KV_TLS_CA, or KV_ALLOW_INSECURE=1 in a trusted network.",
-                    config_.bind));
-  }
   check_tcp_port("RAFT_PORT", config_.raft_port);
+}
+
+void Loader::check_exposure() {
+  const bool is_local = config_.bind.starts_with("127.") || config_.bind == "::1";
+  if (is_local || config_.allow_insecure || (config_.admin_tls && config_.client_tls)) return;
+  fail(fmt::format(
+      "KV_BIND: other machines can reach {}, and not all ports use TLS. Set KV_TRANSPORT=tcp, KV_HTTPS=all "
+      "and the KV_TLS_ variables, or KV_ALLOW_INSECURE=1 if everyone in the network may read and change all data.",
+      config_.bind));
 }
 
 void Loader::check_tcp_port(const char* variable, std::uint16_t raft_port) {
@@ -158,6 +162,11 @@ void Loader::load_tls() {
   if (config_.is_tcp) config_.tls = files;
   if ((https & kAdmin) != 0) config_.admin_tls = files;
   if ((https & kClient) == 0) return;
+  if (config_.is_tcp && !client_ca) {
+    return fail(
+        "KV_TLS_CLIENT_CA: not set, so each client of the store would need a certificate from KV_TLS_CA, with which it "
+        "controls the cluster. Set it to a second CA for the clients.");
+  }
   const bool is_open = client_ca && in_lower_case(*client_ca) == "none";
   config_.client_tls = {*certificate, *key, is_open ? "" : client_ca.value_or(*ca), needs_mark && !client_ca};
 }

@@ -216,6 +216,7 @@ std::optional<StartRefused> Server::start_node() {
   names_->learn(node_id_of(config_.self.name), config_.node_id, config_.advertise);
   auto raft_port = libraft::http_transport_server(config_.bind, config_.raft_port);
   raft_port.allowed_origins = config_.allowed_origins;
+  raft_port.allow_insecure = config_.allow_insecure;
   raft_port.tls = config_.admin_tls;  // the transport logs what happens to these files
   raft_port.allow_anonymous_probes = config_.anonymous_probes;
   raft_server_ = std::make_unique<HttpServer>(std::move(raft_port));
@@ -285,7 +286,8 @@ void Server::serve_clients(libraft::RaftNode& node) {
   libraft::http::HttpServerOptions options;
   options.address = config_.bind;
   options.port = config_.client_port;
-  options.allowed_origins = config_.allowed_origins;
+  options.allowed_origins = config_.client_origins();
+  options.allow_insecure = config_.allow_insecure;
   options.tls = config_.client_tls;
   options.allow_anonymous = options.tls && options.tls->ca.empty();
   options.logger = logger_;

@@ -16,6 +16,8 @@ x-node: &node
 x-settings: &settings
   PEERS: http://n1:9080,http://n2:9080,http://n3:9080
   PEER_IDS: n1,n2,n3
+  # No TLS: the nodes have a network of their own, and only this machine reaches the published ports.
+  KV_ALLOW_INSECURE: "1"
   # Once all nodes have run, change this to "existing". A node that lost its volume then bootstraps no second cluster.
   KV_CLUSTER_STATE: new
 

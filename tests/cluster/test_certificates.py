@@ -48,6 +48,7 @@ class Site:
             node.env.update(KV_HTTPS="all", KV_TLS_CA=f"{etc}/ca.pem", KV_TLS_CERT=f"{etc}/{node.name}.pem",
                             KV_TLS_KEY=f"{etc}/{node.name}.key", PEER_IDS=",".join(each.name for each in self.nodes),
                             PEERS=",".join(each.raft_url for each in self.nodes))
+            node.env.setdefault("KV_TLS_CLIENT_CA", node.env["KV_TLS_CA"])  # so that the administrator has one for all
 
     def start(self):
         for node in self.nodes:

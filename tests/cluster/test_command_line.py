@@ -27,6 +27,8 @@ WRONG_SETTINGS = [
     ("KV_TLS_KEY", "KV_TRANSPORT=tcp KV_TLS_CERT=n1.pem"),
     ("KV_TRANSPORT", "KV_TLS_CERT=n1.pem KV_TLS_KEY=n1.key KV_TLS_CA=ca.pem"),
     ("KV_ALLOW_INSECURE", "KV_TRANSPORT=tcp KV_BIND=192.0.2.1"),
+    ("KV_ALLOW_INSECURE", "KV_BIND=192.0.2.1"),
+    ("KV_TLS_CLIENT_CA", "KV_TRANSPORT=tcp KV_HTTPS=all KV_TLS_CERT=n1.pem KV_TLS_KEY=n1.key KV_TLS_CA=ca.pem"),
     ("KV_TRANSPORT", "KV_TRANSPORT=tcp KVSTORE_PORT=8081 RAFT_PORT=65000"),  # no room for the TCP port
     ("KV_BIND", "KV_BIND=everywhere"),
     ("KV_ADVERTISE", "KV_BIND=0.0.0.0"),
@@ -122,7 +124,7 @@ def test_the_options_explain_the_program_and_change_nothing(cluster, server):
 def test_check_config_reads_the_tls_files(shell, server):
     shell.run("bash", PROJECT_ROOT / "scripts/make-certificates.sh", ".", "node-8080", "other")
     files = {"KV_TLS_CERT": "node-8080.pem", "KV_TLS_KEY": "node-8080.key", "KV_TLS_CA": "ca.pem"}
-    settings = files | {"KV_TRANSPORT": "tcp", "KV_HTTPS": "all"}
+    settings = files | {"KV_TRANSPORT": "tcp", "KV_HTTPS": "all", "KV_TLS_CLIENT_CA": "ca.pem"}
     assert "need a certificate from ca.pem" in server(0, "--check-config", **settings).stdout
     for wrong, words in [*(({name: "none.pem"}, f'{name} is "none.pem"') for name in files),
                          ({"KV_TLS_KEY": "other.key"}, "KV_TLS_KEY"), ({"KV_TLS_CLIENT_CA": "no.pem"}, "No such file"),

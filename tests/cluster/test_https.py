@@ -37,7 +37,8 @@ def test_only_a_client_with_a_certificate_reads_writes_and_changes_members(clust
     for node, host in zip(nodes, HOSTS):
         node.address = dataclasses.replace(node.address, host=host, client_port=8080)
         node.env.update(KV_HTTPS="all", KV_ADVERTISE=f"{host}:8080", KV_TLS_CA=f"{keys}/ca.pem",
-                        KV_TLS_CERT=f"{keys}/{node.name}.pem", KV_TLS_KEY=f"{keys}/{node.name}.key")
+                        KV_TLS_CERT=f"{keys}/{node.name}.pem", KV_TLS_KEY=f"{keys}/{node.name}.key",
+                        KV_TLS_CLIENT_CA=f"{keys}/ca.pem")
     for node in nodes[:3]:
         node.env.update(PEERS=" ".join(f"{host}:9080" for host in HOSTS[:3]), PEER_IDS="n1 n2 n3")
         node.spawn()

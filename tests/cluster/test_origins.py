@@ -1,4 +1,4 @@
-"""KV_ALLOWED_ORIGINS lets web pages behind a reverse proxy write."""
+"""KV_ALLOWED_ORIGINS lets web pages behind a reverse proxy write, and other pages read nothing."""
 
 import pytest
 
@@ -27,6 +27,17 @@ def test_only_the_allowed_origins_write_on_both_ports(cluster, transport):
     for origin in ("http://kv.example", "https://other.example", "null"):
         assert write_from(node, origin) == (403, 403)
     assert node.read("page") == PAGE
+
+
+def test_a_page_whose_name_leads_to_the_node_reads_no_value(cluster):
+    node = cluster.add(env={"KV_ADVERTISE": "https://kv.example", "KV_ALLOWED_ORIGINS": "http://proxy.example"})
+    cluster.start_nodes([node])
+    cluster.write("name", "luffy")
+    for host, status in (("page.example:8080", 403), ("kv.example", 200), ("proxy.example", 200)):
+        reply = node.request("GET", "/get?key=name", None, {"Host": host})
+        assert (reply.status, "luffy" in reply.text) == (status, status == 200), host
+    assert node.request("GET", "/health", None, {"Host": "page.example"}).status == 200
+    assert node.admin("GET", "/metrics", None, {"Host": "page.example"}).status == 200
 
 
 def test_check_config_shows_the_allowed_origins(cluster):

@@ -262,7 +262,7 @@ void choose(libraft::Components& components, const libraft::TlsFiles& tls) {
   components.transport = libraft::tcp_transport({.listen = "10.0.0.1:7000", .tls = tls});
   // end of sample
   // sample: http_transport.hpp
-  components.transport = libraft::http_transport({.listen = "10.0.0.1:7000"});
+  components.transport = libraft::http_transport({.listen = "127.0.0.1:7000"});
   // end of sample
 }
 

@@ -72,7 +72,7 @@ step_docker() {
   inside "$image" "$(run_of 2)"
   # The node has its own network, and the environment of compose.yml for a cluster of one.
   unshare --net bash -c "ip link set lo up; $(declare -f inside); inside \"\$@\"" bash "$image" '
-    KV_BIND=0.0.0.0 KV_ADVERTISE=localhost:8080 RAFT_DATA_DIR=/var/lib/kvserver \
+    KV_BIND=0.0.0.0 KV_ALLOW_INSECURE=1 KV_ADVERTISE=localhost:8080 RAFT_DATA_DIR=/var/lib/kvserver \
       setpriv --reuid=_kvserver --regid=_kvserver --clear-groups kvserver &
     timeout 30 bash -c "until raftctl status; do sleep 0.2; done"'
 }

@@ -167,6 +167,34 @@ TEST_CASE("a web page is from another site unless its URL has the address of the
   CHECK(may_be_forged("http://127.0.0.1", ""));
 }
 
+TEST_CASE("HttpServer shows no data to a client that uses a domain name of another site") {
+  HttpServerOptions options = quick_options();
+  options.allowed_origins = {{"https", "proxy.example", 443}};
+  EchoServer echo(options);
+  for (const std::string host : {"page.example:8081", "Page.Example.", "127.0.0.1.page.example", "a.proxy.example"}) {
+    CAPTURE(host);
+    const std::string end = " HTTP/1.1\r\nHost: " + host + "\r\n\r\n";
+    CHECK(echo.refused(403, "GET /get?q" + end).body.contains("unknown_host"));
+    CHECK(echo.refused(403, "GET http://" + host + "/get?q HTTP/1.1\r\nHost: localhost\r\n\r\n").status == 403);
+  }
+  CHECK(echo.calls == 0);
+  for (const std::string host : {"10.0.0.1:80", "[::1]:80", "LocalHost.", "a.localhost", "n1", "Proxy.example:8000"}) {
+    CAPTURE(host);
+    CHECK(echo.ask("GET /get?q HTTP/1.1\r\nHost: " + host + "\r\n\r\n").body == "q");
+  }
+}
+
+TEST_CASE("HttpServer opens no port to other machines without TLS, unless that is allowed") {
+  for (const char* address : {"0.0.0.0", "::", "203.0.113.1"}) {
+    CAPTURE(address);
+    libraft::http::HttpServer server({.address = address});
+    CHECK(server.start() == libraft::errc::invalid_options);
+    CHECK(server.error_detail().contains("`allow_insecure`"));
+  }
+  libraft::http::HttpServer allowed({.address = "203.0.113.1", .allow_insecure = true});
+  CHECK(allowed.start() == std::errc::address_not_available);
+}
+
 TEST_CASE("HttpServer sends 100 Continue if the client expects it") {
   EchoServer echo;
   RawClient client(echo.server.port());

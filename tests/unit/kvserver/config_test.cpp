@@ -136,6 +136,7 @@ TEST_CASE("the URL of this node in PEERS is skipped, however its host is written
   const Config named = config_of({{"KVSTORE_PORT", "8081"},
                                   {"NODE_ID", "b"},
                                   {"KV_BIND", "0.0.0.0"},
+                                  {"KV_ALLOW_INSECURE", "1"},
                                   {"KV_ADVERTISE", "http://b.example:8081"},
                                   {"PEERS", "http://10.0.0.1:9081,http://10.0.0.2:9081"},
                                   {"PEER_IDS", "a,b"}});
@@ -250,10 +251,12 @@ TEST_CASE("other machines may reach any KV_BIND except 127.0.0.1, and a wildcard
   CHECK(error_of({{"KV_BIND", "here"}}) == "KV_BIND: \"here\" is not an IP address.");
   CHECK_THAT(error_of({{"KV_BIND", "0.0.0.0"}}), Catch::Matchers::StartsWith("KV_ADVERTISE: not set"));
   CHECK_THAT(error_of({{"KV_BIND", "::"}}), Catch::Matchers::StartsWith("KV_ADVERTISE: not set"));
-  const Config open = config_of({{"KV_BIND", "0.0.0.0"}, {"KV_ADVERTISE", "https://kv.example/"}});
+  const Config open =
+      config_of({{"KV_BIND", "0.0.0.0"}, {"KV_ALLOW_INSECURE", "1"}, {"KV_ADVERTISE", "https://kv.example/"}});
   CHECK(open.is_bound_elsewhere());
   CHECK(open.advertise == "https://kv.example");
   CHECK_FALSE(open.is_hint_misleading());
+  CHECK(open.client_origins().at(0) == libraft::http::NodeUrl{"http", "kv.example", 8080});
   CHECK(config_of({{"KV_BIND", "localhost"}}).bind == "127.0.0.1");
   CHECK(error_of({{"KV_ADVERTISE", "localhost"}}) == "KV_ADVERTISE: \"localhost\" has no port. Use http://host:port.");
 }
@@ -264,9 +267,11 @@ TEST_CASE("without KV_ADVERTISE, clients are sent to localhost, with a warning i
   CHECK_FALSE(config_of({{"KV_BIND", "localhost"}}).is_hint_misleading());
   for (const char* address : {"10.0.0.1", "127.1.0.1", "::1"}) {
     CAPTURE(address);
-    CHECK(config_of({{"KV_BIND", address}}).advertise == "http://localhost:8080");
-    CHECK(config_of({{"KV_BIND", address}}).is_hint_misleading());
-    CHECK_FALSE(config_of({{"KV_BIND", address}, {"KV_ADVERTISE", "http://localhost:8080"}}).is_hint_misleading());
+    Variables given{{"KV_BIND", address}, {"KV_ALLOW_INSECURE", "1"}};
+    CHECK(config_of(given).advertise == "http://localhost:8080");
+    CHECK(config_of(given).is_hint_misleading());
+    given["KV_ADVERTISE"] = "http://localhost:8080";
+    CHECK_FALSE(config_of(given).is_hint_misleading());
   }
 }
 
@@ -307,7 +312,8 @@ TEST_CASE("with tcp, the nodes find each other on their Raft ports + 1000") {
   CHECK(tcp.peer_port() == 10080);
 }
 
-TEST_CASE("other machines reach a node over tcp only with TLS, or if it is allowed") {
+TEST_CASE("other machines reach a node only with TLS on all ports, or if it is allowed") {
+  CHECK_THAT(error_of({{"KV_BIND", "10.0.0.1"}}), Catch::Matchers::StartsWith("KV_BIND: other machines can reach "));
   const std::map<std::string, std::string> elsewhere{{"KV_TRANSPORT", "tcp"}, {"KV_BIND", "10.0.0.1"}};
   CHECK_THAT(error_of(elsewhere), Catch::Matchers::StartsWith("KV_BIND: other machines can reach 10.0.0.1, "));
   auto allowed = elsewhere;
@@ -318,6 +324,12 @@ TEST_CASE("other machines reach a node over tcp only with TLS, or if it is allow
   secure["KV_TLS_KEY"] = "n1.key";
   CHECK_THAT(error_of(secure), Catch::Matchers::EndsWith("only some of them are set. Set all three."));
   secure["KV_TLS_CA"] = "ca.pem";
+  for (const std::string https : {"none", "admin", "client"}) {
+    secure["KV_HTTPS"] = https;
+    if (https == "client") secure["KV_TLS_CLIENT_CA"] = "clients.pem";
+    CHECK_THAT(error_of(secure), Catch::Matchers::StartsWith("KV_BIND: other machines can reach "));
+  }
+  secure["KV_HTTPS"] = "all";
   CHECK(config_of(secure).tls->key == "n1.key");
 }
 
@@ -401,11 +413,13 @@ TEST_CASE("KV_HTTPS protects the HTTP ports, and their URLs follow") {
   given.insert({{"KV_TLS_CERT", "n.pem"}, {"KV_TLS_KEY", "n.key"}, {"KV_TLS_CA", "ca.pem"}});
   CHECK_THAT(error_of(given), Catch::Matchers::EndsWith("Set KV_TRANSPORT=tcp."));
   given["KV_TRANSPORT"] = "tcp";
+  CHECK_THAT(error_of(given), Catch::Matchers::StartsWith("KV_TLS_CLIENT_CA: not set"));
+  given["KV_TLS_CLIENT_CA"] = "clients.pem";
   const Config all = config_of(given);
   CHECK(all.advertise == "https://localhost:8080");
   CHECK(all.peers.at(1).raft_url == "https://localhost:9082");
   CHECK(all.addresses().member_at(all.addresses().address_of(all.self)) == all.self);
-  CHECK(all.client_tls.value().ca == "ca.pem");
+  CHECK(all.client_tls.value().ca == "clients.pem");
   given["KV_ADVERTISE"] = "http://kv.example:8080";
   CHECK(config_of(given).advertise == "https://kv.example:8080");
   given["KV_TLS_CLIENT_CA"] = "None";

@@ -329,6 +329,15 @@ TEST_CASE("HttpTransport does not start on an address that is none") {
   }
 }
 
+TEST_CASE("HttpTransport listens where other machines reach it only if that is allowed") {
+  Inbox inbox;
+  HttpTransport refused({.listen = "203.0.113.1:7000"});
+  CHECK(refused.start({kCluster, {}, {1}, {1}}, inbox) == libraft::errc::invalid_options);
+  CHECK(refused.error_detail().contains("`allow_insecure`"));
+  HttpTransport allowed({.listen = "203.0.113.1:7000", .allow_insecure = true});
+  CHECK(allowed.start({kCluster, {}, {1}, {1}}, inbox) == std::errc::address_not_available);
+}
+
 TEST_CASE("HttpTransport limits the messages that wait for a hanging peer") {
   Node a("a");
   Node b("b");

@@ -3,6 +3,7 @@
 #include "base/to_size.hpp"
 #include "http/connection_limits.hpp"
 #include "http/reply_text.hpp"
+#include "platform/loopback.hpp"
 #include "platform/sockets.hpp"
 
 #include <fmt/format.h>
@@ -32,9 +33,7 @@ bool is_from_this_machine(const asio::ip::tcp::socket& socket) {
   std::error_code error;
   const asio::ip::address client = socket.remote_endpoint(error).address();
   if (error) return false;
-  if (client == socket.local_endpoint(error).address()) return true;
-  const bool is_mapped = client.is_v6() && client.to_v6().is_v4_mapped();
-  return is_mapped ? make_address_v4(asio::ip::v4_mapped, client.to_v6()).is_loopback() : client.is_loopback();
+  return client == socket.local_endpoint(error).address() || platform::is_loopback(client);
 }
 
 bool is_read(const HttpHead& head) {

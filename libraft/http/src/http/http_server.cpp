@@ -2,10 +2,12 @@
 
 #include "http/connection.hpp"
 #include "http/handler_threads.hpp"
+#include "http/origins.hpp"
 #include "http/router.hpp"
 #include "platform/acceptor.hpp"
 #include "platform/condition.hpp"
 #include "platform/fork.hpp"
+#include "platform/loopback.hpp"
 #include "platform/process.hpp"
 #include "platform/processors.hpp"
 #include "platform/sockets.hpp"
@@ -13,6 +15,7 @@
 
 #include <libraft/error.hpp>
 
+#include <fmt/format.h>
 #include <asio/post.hpp>
 
 #include <algorithm>
@@ -74,7 +77,7 @@ class Listener final : public ConnectionHost {
   Listener& operator=(const Listener&) = delete;
   ~Listener() override;
 
-  [[nodiscard]] std::error_code listen();
+  [[nodiscard]] std::error_code listen(const asio::ip::address& address);
   [[nodiscard]] std::uint16_t port() const {
     std::error_code ignored;
     return acceptor_.local_endpoint(ignored).port();
@@ -105,9 +108,7 @@ class Listener final : public ConnectionHost {
   [[nodiscard]] ByteBudget& replies() override { return replies_; }
   [[nodiscard]] const Strand& large_bodies() override { return large_bodies_[large_count_++ % large_bodies_.size()]; }
   [[nodiscard]] bool has_priority(const HttpHead& head) const override { return router_.has_priority(head); }
-  void handle(const HttpHead& head, std::string_view body, bool is_local, HttpAnswer answer) override {
-    router_.handle(head, body, is_local, std::move(answer));
-  }
+  void handle(const HttpHead& head, std::string_view body, bool is_local, HttpAnswer answer) override;
   void on_priority(std::uint64_t connection) override;
   void on_ended(std::uint64_t connection) override;
 
@@ -136,10 +137,8 @@ class Listener final : public ConnectionHost {
   std::shared_ptr<void> in_use_{this, [this](void*) { on_unused(); }};
 };
 
-std::error_code Listener::listen() {
+std::error_code Listener::listen(const asio::ip::address& address) {
   std::error_code error;
-  const auto address = asio::ip::make_address(options_.address == "localhost" ? "127.0.0.1" : options_.address, error);
-  if (error) return std::make_error_code(std::errc::invalid_argument);
   const tcp::endpoint endpoint(address, options_.port);
   acceptor_.open(endpoint.protocol(), error);
   if (!error) platform::keep_from_children(acceptor_.native_handle());
@@ -246,6 +245,17 @@ std::shared_ptr<Connection> Listener::make_room_in_reserve() {
   return reserve_.extract(oldest).mapped().connection.lock();
 }
 
+/// With TLS, a browser has checked the name of the server. Its changes have an Origin, which the connection has
+/// checked.
+void Listener::handle(const HttpHead& head, std::string_view body, bool is_local, HttpAnswer answer) {
+  if (!tls_ && is_foreign_host(head.host, options_.allowed_origins) && router_.may_show_data(head)) {
+    return answer(error_reply(403, "unknown_host",
+                              "This server does not know the name in the header Host, which may belong to another "
+                              "site. Use its IP address, or add that name to its allowed origins."));
+  }
+  router_.handle(head, body, is_local, std::move(answer));
+}
+
 bool Listener::is_crowded() const {
   const std::lock_guard lock(mutex_);
   return regular_.size() > places_.regular / 2;
@@ -304,20 +314,31 @@ void HttpServer::allow_read_only(std::string method, std::string path) {
 
 std::error_code HttpServer::start() {
   impl_->problem.clear();
+  const HttpServerOptions& options = impl_->options;
+  std::error_code error;
+  const auto address = asio::ip::make_address(options.address == "localhost" ? "127.0.0.1" : options.address, error);
+  if (error) return std::make_error_code(std::errc::invalid_argument);
+  if (!platform::is_loopback(address) && !options.tls && !options.allow_insecure) {
+    impl_->problem = fmt::format(
+        "other machines can reach {}, and there is no TLS. Set `tls`, or `allow_insecure` if everyone in the network "
+        "is trusted, or listen on 127.0.0.1",
+        options.address);
+    return errc::invalid_options;
+  }
   std::unique_ptr<Listener> listener;
   try {
-    auto tls = impl_->options.tls ? tls_acceptor(impl_->options) : nullptr;
+    auto tls = options.tls ? tls_acceptor(options) : nullptr;
     if (!tls) {
       impl_->problem = tls.error().reason;
       return tls.error().error;
     }
-    listener = std::make_unique<Listener>(impl_->options, impl_->router, *std::move(tls));
-  } catch (const std::system_error& error) {  // the system has no more threads
-    return error.code();
+    listener = std::make_unique<Listener>(options, impl_->router, *std::move(tls));
+  } catch (const std::system_error& thrown) {  // the system has no more threads
+    return thrown.code();
   }
-  if (const std::error_code error = listener->listen()) return error;
-  impl_->listener = std::move(listener);
-  return {};
+  error = listener->listen(address);
+  if (!error) impl_->listener = std::move(listener);
+  return error;
 }
 
 std::string HttpServer::error_detail() const {

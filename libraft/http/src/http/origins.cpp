@@ -1,4 +1,6 @@
-// The origins of web pages that may send changes to an HttpServer.
+// The origins of web pages that may use an HttpServer.
+#include "http/origins.hpp"
+
 #include <libraft/http/http_server.hpp>
 #include <libraft/http/typed_input.hpp>
 
@@ -27,6 +29,15 @@ bool is_allowed_origin(std::string_view origin, const std::vector<NodeUrl>& allo
   std::string ignored;
   const auto url = parse_node_url(origin, ignored);
   return url && std::find(allowed.begin(), allowed.end(), *url) != allowed.end();
+}
+
+bool is_foreign_host(std::string_view host, const std::vector<NodeUrl>& allowed) {
+  if (host.starts_with('[')) return false;
+  std::string name = in_lower_case(host.substr(0, host.find(':')));
+  if (name.ends_with('.')) name.pop_back();
+  if (!name.contains('.') || name.ends_with(".localhost") || is_ip_address(name)) return false;
+  return std::ranges::none_of(allowed,
+                              [&name](const NodeUrl& url) { return url.host == name || url.host == name + '.'; });
 }
 
 }  // namespace libraft::http

@@ -44,6 +44,10 @@ bool Router::has_priority(const HttpHead& head) const {
   return method != path->second.end() && method->second.has_priority;
 }
 
+bool Router::may_show_data(const HttpHead& head) const {
+  return method_of(head) == "GET" && !read_only_.contains({"GET", std::string(split_target(head.target).path)});
+}
+
 void Router::handle(const HttpHead& head, std::string_view body, bool is_local, HttpAnswer answer) const {
   const Target target = split_target(head.target);
   const auto path = paths_.find(target.path);

@@ -29,6 +29,8 @@ class Router {
   void allow_read_only(std::string method, std::string path) { read_only_.emplace(std::move(method), std::move(path)); }
 
   [[nodiscard]] bool has_priority(const HttpHead& head) const;
+  /// Returns true for GET and HEAD, unless the route is open to monitoring.
+  [[nodiscard]] bool may_show_data(const HttpHead& head) const;
   /// Calls the handler, or answers with an error if there is none.
   void handle(const HttpHead& head, std::string_view body, bool is_local, HttpAnswer answer) const;
 

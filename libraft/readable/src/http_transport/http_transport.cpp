@@ -71,10 +71,19 @@ std::error_code HttpTransport::listen() {
         fmt::format("`listen` is \"{}\". Set it to an address and a port, such as 10.0.0.1:7000", options_.listen);
     return errc::invalid_options;
   }
-  server_ = std::make_unique<HttpServer>(http_transport_server(url->host, url->port));
+  HttpServerOptions port = http_transport_server(url->host, url->port);
+  port.allow_insecure = options_.allow_insecure;
+  server_ = std::make_unique<HttpServer>(std::move(port));
   add_routes(*server_);
   const std::error_code error = server_->start();
-  if (error) problem_ = fmt::format("cannot listen on {}: {}", options_.listen, error.message());
+  if (error == errc::invalid_options) {
+    problem_ = fmt::format(
+        "`listen` is \"{}\", which other machines can reach. Use tcp_transport with TLS, or set `allow_insecure` if "
+        "everyone in the network is trusted, or listen on 127.0.0.1",
+        options_.listen);
+  } else if (error) {
+    problem_ = fmt::format("cannot listen on {}: {}", options_.listen, error.message());
+  }
   return error;
 }
 

@@ -20,9 +20,6 @@ struct HostAndPort {
 /// Splits "10.0.0.1:7000", "raft-1.example.com:7000" or "[::1]:7000". Returns nullopt for any other form.
 [[nodiscard]] std::optional<HostAndPort> split_address(std::string_view address);
 
-/// True if only this machine can reach the address.
-[[nodiscard]] bool is_loopback(const asio::ip::address& address);
-
 /// Returns the endpoint in the form that split_address() reads.
 [[nodiscard]] std::string to_string(const Tcp::endpoint& endpoint);
 

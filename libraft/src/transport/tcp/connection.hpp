@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/exception_text.hpp"
+#include "platform/loopback.hpp"
 #include "threads/thread_pool.hpp"
 #include "transport/tcp/frame.hpp"
 #include "transport/tcp/stream.hpp"
@@ -62,7 +63,7 @@ struct Shared {
 
   /// Without TLS, only this machine may be reached, unless the user allows more.
   [[nodiscard]] bool allows(const asio::ip::address& address) const {
-    return options.tls || options.allow_insecure || is_loopback(address);
+    return options.tls || options.allow_insecure || platform::is_loopback(address);
   }
 };
 

@@ -137,6 +137,8 @@ struct HttpServerOptions {
   std::size_t threads_max = 256;
   /// Web pages from these origins may send changes, for example through a reverse proxy. Scheme, host and port must be
   /// those in the address bar of the browser. Make the list with parse_origins(). The server adds no CORS headers.
+  ///
+  /// Without `tls`, a client that reads data through a domain name needs an origin with that name too.
   std::vector<NodeUrl> allowed_origins = {};
   /// Speaks TLS 1.3, and admits only clients whose certificate an authority in `tls->ca` has signed.
   std::optional<TlsFiles> tls = {};
@@ -150,6 +152,9 @@ struct HttpServerOptions {
   ///
   /// With 128 MiB, the bodies, the replies and the queues of a node fit into 1 GiB.
   std::size_t replies_bytes_max = 128u << 20;
+  /// Allows an `address` that other machines can reach without `tls`. Set it only if everyone in the network is
+  /// trusted.
+  bool allow_insecure = false;
   /// @cond
   std::shared_ptr<const ConnectionLimits> limits = {};  // private; http_transport_server() sets it
   /// @endcond
@@ -164,9 +169,9 @@ struct HttpServerOptions {
 /// ```
 /// It refuses these requests before a handler sees them: malformed heads, chunks and queries (400), transfer codings
 /// other than chunked (501), compressed bodies (415), too large bodies (413), too large heads (431), unknown paths
-/// (404), unsupported methods (405), and changes that come from a web page of another site (403, see may_be_forged()
-/// and HttpServerOptions::allowed_origins). If it did not read a request to its end, it closes the connection after the
-/// reply.
+/// (404), unsupported methods (405), and changes and reads that may come from a web page of another site (403, see
+/// may_be_forged() and HttpServerOptions::allowed_origins). If it did not read a request to its end, it closes the
+/// connection after the reply.
 ///
 /// A head may have 32 KiB. A client has 5 s for the head, 30 s for the body, and 10 s to read the reply. An idle
 /// connection ends after 5 s, or after 250 ms while more than half of HttpServerOptions::connections_max are open.
@@ -190,15 +195,16 @@ class LIBRAFT_EXPORT HttpServer {
   /// Sets a handler that does not block, and that clients reach even while others use up the connections or the memory
   /// for replies. Use it for health checks and metrics, whose replies are small.
   void route_with_priority(std::string method, std::string path, HttpHandler handler);
-  /// Opens a route to clients with a read-only certificate. On all other routes, they get 403. Call it before start().
+  /// Opens a route that shows no data to monitoring: to clients with a read-only certificate, and to those that use an
+  /// unknown domain name. On all other routes, they get 403. Call it before start().
   void allow_read_only(std::string method, std::string path);
 
   /// Starts to serve. Raises the soft limit for open descriptors if necessary.
   ///
   /// Returns the error of the system if it cannot listen, for example std::errc::address_in_use, and
-  /// errc::invalid_options if the TLS files cannot be used.
+  /// errc::invalid_options if the TLS files cannot be used, or if the port would be open to other machines without TLS.
   [[nodiscard]] std::error_code start();
-  /// Returns what was wrong with the TLS files at the last start(), or an empty string.
+  /// Returns what was wrong with the options at the last start(), or an empty string.
   [[nodiscard]] std::string error_detail() const;
 
   /// Returns the port that the server listens on, after start().

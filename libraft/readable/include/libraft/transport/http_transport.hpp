@@ -25,20 +25,20 @@ struct HttpOptions {
   /// The names of the nodes, which the messages then show instead of the ids. The messages also carry the display name
   /// and the client URL of their sender. The transport stores those of the peers here.
   std::shared_ptr<http::NodeNames> names = nullptr;
+  /// Allows an address in `listen` that other machines can reach. The connections are neither encrypted nor
+  /// authenticated, so anyone who can connect to it controls the cluster.
+  bool allow_insecure = false;
 };
 
 /// Creates a transport that sends messages as JSON over HTTP.
 ///
 /// ```cpp
-/// components.transport = libraft::http_transport({.listen = "10.0.0.1:7000"});
+/// components.transport = libraft::http_transport({.listen = "127.0.0.1:7000"});
 /// ```
 ///
 /// It finds a peer by `Peer::address`: "10.0.0.2:7000" or "http://10.0.0.2:7000". It posts each request to the peer,
 /// and the answer carries the reply. Votes and heartbeats never wait behind entries and snapshots, because they use
 /// other connections. docs/internals/formats.md describes the messages.
-///
-/// @warning The connections are neither encrypted nor authenticated. Anyone who can connect to the port controls the
-/// cluster.
 [[nodiscard]] LIBRAFT_EXPORT std::unique_ptr<Transport> http_transport(HttpOptions options);
 
 /// Returns the options of a server that can receive messages. See HttpOptions::server.
