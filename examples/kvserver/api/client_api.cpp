@@ -143,7 +143,9 @@ void ClientApi::get(const HttpRequest& request, HttpAnswer answer) {
   if (auto refused = not_serving()) return answer(*std::move(refused));
   const std::string key = request.parameter("key");
   if (auto wrong = key_error(key)) return answer(*std::move(wrong));
-  libraft::ReadOptions options{.consistency = libraft::Consistency::local, .timeout = request_timeout_};
+  // With forwarding, the client's last write may have gone to any other node.
+  const auto consistency = forwards_ ? libraft::Consistency::linearizable : libraft::Consistency::local;
+  libraft::ReadOptions options{.consistency = consistency, .timeout = request_timeout_};
   if (auto wrong = libraft::http::read_consistency(request, options)) return answer(*std::move(wrong));
   node_.query(key, options,
               [this, key, answer = std::move(answer)](std::error_code error, const libraft::Applied& seen) {
@@ -203,9 +205,16 @@ HttpReply ClientApi::write_error(std::error_code error) const {
 }
 
 HttpReply ClientApi::read_error(std::error_code error) const {
+  const libraft::Status status = node_.status();
+  if (status.state == libraft::NodeState::running) {
+    const bool is_empty = status.applied == libraft::LogIndex{} && !status.abstention.empty();
+    if (status.is_removed) return error_reply(503, "unavailable", "This node was removed. Ask another node.");
+    if (is_empty)
+      return error_reply(503, "unavailable", "This node waits for the data of its cluster. Ask another node.");
+  }
   // A read changes nothing, so it is safe to send the client to the next leader.
   if (error == condition::redirect || error == errc::leadership_lost) return not_leader();
-  if (error == errc::not_caught_up && !node_.status().repair.empty()) {
+  if (error == errc::not_caught_up && !status.repair.empty()) {
     return error_reply(503, "unavailable", "This node repairs its data. Ask another node.");
   }
   if (error == errc::not_caught_up || error == condition::outcome_unknown) {

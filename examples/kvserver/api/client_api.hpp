@@ -65,7 +65,7 @@ class ClientApi {
   KvNode& node_;
   const NodeNames& names_;
   std::chrono::milliseconds request_timeout_;
-  bool forwards_;  // a follower accepts writes
+  bool forwards_;  // a follower accepts writes, and reads are linearizable
   std::atomic<Phase> phase_{Phase::starting};
 };
 

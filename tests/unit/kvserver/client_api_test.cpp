@@ -161,6 +161,17 @@ TEST_CASE_METHOD(ApiFixture, "a read is local unless it asks to be linearizable"
   CHECK(refused(get("key=a&consistency=")) == Refused{400, "bad_consistency"});
 }
 
+TEST_CASE_METHOD(ApiFixture, "where followers accept writes, a read is linearizable unless it asks to be local") {
+  using libraft::Consistency;
+  ClientApi forwarding{node, names, std::chrono::milliseconds(1234), true};
+  forwarding.enter(kvserver::Phase::serving);
+  for (const char* query : {"key=a", "key=a&consistency=local"}) {
+    forwarding.get({"GET", "/get", query_of(query), ""}, [](const HttpReply& reply) { CHECK(reply.status == 200); });
+  }
+  CHECK(node.asked ==
+        std::vector<std::pair<std::string, Consistency>>{{"a", Consistency::linearizable}, {"a", Consistency::local}});
+}
+
 TEST_CASE_METHOD(ApiFixture, "a read may state its maximum age, and no spelling of that is ignored") {
   CHECK(get("key=a&maxAgeMs=1500").status == 200);
   CHECK(node.max_age == std::chrono::milliseconds(1500));

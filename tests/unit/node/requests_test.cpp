@@ -45,6 +45,25 @@ TEST_CASE("a follower without a leader refuses linearizable reads with no_leader
   CHECK(read->error == errc::no_leader);
 }
 
+TEST_CASE("a local query waits for the first entry of the cluster, and a removed node refuses it") {
+  NodeWorld world(3);
+  world.create_and_start(world[1]);
+  const auto alone = world[1].query("", Consistency::local);
+  world.pass(60s);
+  CHECK(alone->error == errc::not_caught_up);
+
+  world.create_and_start(world[2]);
+  world.create_and_start(world[3]);
+  Member& leader = world.elect();
+  Member& removed = world.follower_of(leader);
+  world.pass(1s);
+  leader.change({leader.id.value, 6 - leader.id.value - removed.id.value});
+  REQUIRE(world.run_until([&] { return removed.status().is_removed; }));
+  const auto outside = removed.query("", Consistency::local);
+  world.run();
+  CHECK(outside->error == errc::not_caught_up);
+}
+
 TEST_CASE("any node answers a local query from its applied state") {
   NodeWorld world(3);
   world.create_and_start_all();
