@@ -12,6 +12,7 @@
 #include <libraft/storage/wal_storage.hpp>
 
 #include <sqlite3.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <asio/bind_executor.hpp>
 #include <asio/thread_pool.hpp>
@@ -86,6 +87,20 @@ std::string execute(const Database& database, const std::string& sql) {
   return "400 " + std::string(sqlite3_errmsg(database.get())) + '\n';
 }
 
+// Calls `take` with the number of the column and the bytes of each value that a statement returns.
+void for_each_value(const Database& database, std::string_view sql, const auto& take) {
+  sqlite3_stmt* rows = nullptr;
+  sqlite3_prepare_v2(database.get(), sql.data(), static_cast<int>(sql.size()), &rows, nullptr);
+  while (sqlite3_step(rows) == SQLITE_ROW) {
+    for (int i = 0; i < sqlite3_column_count(rows); ++i) {
+      const auto* const bytes = static_cast<const char*>(sqlite3_column_blob(rows, i));
+      take(static_cast<std::uint64_t>(i),
+           std::string_view(bytes, static_cast<std::size_t>(sqlite3_column_bytes(rows, i))));
+    }
+  }
+  sqlite3_finalize(rows);
+}
+
 // Replaces the contents of a database in one transaction, so that a crash leaves the old or the new contents.
 std::error_code copy(const Database& from, const Database& to) {
   sqlite3_backup* const backup = sqlite3_backup_init(to.get(), "main", from.get(), "main");
@@ -127,6 +142,17 @@ class ReplicatedDatabase final : public libraft::StateMachine, private libraft::
   }
   std::optional<libraft::LogIndex> durable_index() const override {
     return libraft::LogIndex{std::stoull(run(database_, "SELECT applied FROM raft"))};
+  }
+  // SQLite has no checksums, so only the other nodes can tell that a value is damaged.
+  std::optional<std::uint64_t> replica_digest() override {
+    std::uint64_t sum = 0;
+    const auto* const selects = R"(SELECT printf('SELECT * FROM "%w" NOT INDEXED', name) FROM sqlite_schema
+                                   WHERE type = 'table' AND name != 'raft')";
+    for_each_value(database_, selects, [&](std::uint64_t, std::string_view select) {
+      for_each_value(database_, select,
+                     [&](std::uint64_t column, auto value) { sum += libraft::stable_hash(value, column); });
+    });
+    return sum;
   }
   // The node stores no copy of the database. It calls begin_snapshot() only for another node or a backup.
   libraft::DurableState* durable_state() override { return this; }
@@ -205,8 +231,19 @@ void import_database(const std::string& file) {
   if (!restored) throw std::runtime_error(reason);
 }
 
+// Keeps other users out of the database of a node, and refuses a damaged one.
+void check_database(const std::string& name) try {
+  for (const char* file : {".db", ".db-wal", ".db-shm"}) ::chmod((name + file).c_str(), 0600);
+  const std::string found = run(open(name + ".db"), "PRAGMA ignore_check_constraints = ON; PRAGMA integrity_check(1)");
+  if (found != "ok\n") throw std::runtime_error(found);
+} catch (const std::runtime_error& error) {
+  throw std::runtime_error(name + ".db cannot be used: " + error.what() + "\nIf it is damaged and the other nodes " +
+                           "serve, move " + name + "* away, and start this node with --join.");
+}
+
 void serve(std::uint64_t number, bool joins) {
   const std::string name = "sqlite-" + std::to_string(number);
+  check_database(name);
   const std::vector<libraft::Peer> members{{{1}, "127.0.0.1:7021"}, {{2}, "127.0.0.1:7022"}, {{3}, "127.0.0.1:7023"}};
   libraft::NodeSetup setup{.id = {number}, .folder = name, .members = members, .cluster_exists = joins};
   if (joins && number != 1) setup.join = members.front();
@@ -245,6 +282,7 @@ void serve(std::uint64_t number, bool joins) {
 }
 
 int main(int argc, char** argv) try {
+  ::umask(0077);  // SQLite makes its files readable for all
   if (argc == 3 && std::string(argv[1]) == "--import") {
     import_database(argv[2]);
     return 0;

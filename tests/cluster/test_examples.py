@@ -151,6 +151,29 @@ def test_the_database_refuses_unsafe_statements_and_survives_kills(shell):
     wait_until(lambda: has_all(killed), "the node has all rows after a restart")
 
 
+def test_the_database_is_private_and_a_damaged_one_stops_its_node(shell):
+    def damage(number, change):
+        service.kill(number)
+        file = shell.cwd / f"sqlite-{number}.db"
+        with closing(sqlite3.connect(file)) as database:
+            database.execute("PRAGMA wal_checkpoint(TRUNCATE)")
+        file.write_bytes(change(file.read_bytes()))
+
+    service = Service(shell, "replicated_sqlite", 8020)
+    assert service.post(service.leader(), "execute", "CREATE TABLE t (x); INSERT INTO t VALUES ('luffy')").status == 200
+    for number in NUMBERS:
+        wait_until(lambda: service.post(number, "query", "SELECT x FROM t").text == "luffy\n", "it has the row")
+    assert {file.stat().st_mode & 0o077 for file in shell.cwd.glob("sqlite-*.db*")} == {0}
+
+    damage(3, lambda data: data.replace(b"luffy", b"fluff"))
+    service.start(3)
+    wait_until(lambda: service.status(3).get("failure"), "the others contradict the damaged value")
+    assert service.post(3, "query", "SELECT x FROM t").status == 503
+
+    damage(2, lambda data: data[:-4096] + bytes(4096))
+    assert "start this node with --join" in shell.run("replicated_sqlite", 2, status=1)
+
+
 def test_the_database_starts_from_an_ordinary_file_and_leaves_it_unchanged(shell):
     def run_import(name, status=1):
         return shell.run("replicated_sqlite", "--import", name, status=status)
