@@ -123,6 +123,8 @@ step "purge"
 apt-get -qq purge 'libraft-cpp*' >/test/apt.log 2>&1 || { cat /test/apt.log && exit 1; }
 apt-get -qq autoremove --purge >/test/apt.log 2>&1 || { cat /test/apt.log && exit 1; }
 ! grep -qx kvserver /proc/[0-9]*/comm 2>/dev/null || fail "the purge has left a node running"
+[ -d /var/lib/kvserver/n1 ] || fail "the purge has deleted the data"
+rm -r /var/lib/kvserver /etc/kvserver && userdel _kvserver
 list_system >/test/after
 diff /test/before /test/after || fail "the purge has not restored the system"
-echo "the purge has left nothing"
+echo "the purge has left only the data, their settings and their user"
