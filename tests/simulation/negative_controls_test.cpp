@@ -77,6 +77,7 @@ Service text_service() {
   service.command = [](Random&, std::uint64_t number) { return Bytes(std::to_string(number)); };
   service.query = [](Random&) { return std::string(); };
   service.storage.make = [](FileSystem& files, NodeId) { return whole_file_storage(files); };
+  service.storage.survives_garbled_sectors = false;
   return service;
 }
 

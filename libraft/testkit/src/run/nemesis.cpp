@@ -110,7 +110,7 @@ void Nemesis::strike(const FaultEvent& event) {
   } else if (event.fault >= Fault::large_loss) {
     impair(event, (event.draw >> 48) % 2 == 0 ? node_or_leader({}, event.draw) : node);
   } else if (event.fault >= Fault::rot) {
-    if (cluster_.can_salvage()) strike_data(event, target, node);
+    if (event.fault == Fault::garbled_sector ? can_garble() : cluster_.can_salvage()) strike_data(event, target, node);
   } else {
     strike_disk(event, node);
   }
@@ -326,7 +326,7 @@ void Nemesis::hold(NodeId id, Duration duration, bool is_disk) {
 void Nemesis::on_crashed(NodeId id) {
   ++crashes_;
   cluster_.simulation().forget_disk_faults(id);  // they do not apply to the next life
-  if (era_ == 0 && cluster_.can_salvage() && settings_.faults.contains(Fault::garbled_sector)) {
+  if (era_ == 0 && can_garble() && settings_.faults.contains(Fault::garbled_sector)) {
     later({}, [this, id] { garble(id); });
   }
   const auto in_write = in_write_.find(id);

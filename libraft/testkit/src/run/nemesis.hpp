@@ -112,6 +112,7 @@ class Nemesis final : public Watcher {
   void lose_disk(NodeId id, const FaultEvent& event);
   void rot(const FaultEvent& event, const Target& target, NodeId node);
   void lose_tail(NodeId id, const FaultEvent& event);
+  [[nodiscard]] bool can_garble() const;
   void garble(NodeId id);
   void rot_snapshot(NodeId follower, const FaultEvent& event);
   void restore_later(NodeId id, const FaultEvent& event, const MachineLimits::Backups& backups, int attempts);

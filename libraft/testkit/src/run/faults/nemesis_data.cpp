@@ -211,6 +211,10 @@ void Nemesis::lose_tail(NodeId id, const FaultEvent& event) {
   ambush(event);
 }
 
+bool Nemesis::can_garble() const {
+  return cluster_.can_salvage() || (cluster_.has_disks() && storages_.survives_garbled_sectors);
+}
+
 // In a packed log, the sector may also hold records that were acknowledged long ago. An aligned log has no such excuse.
 void Nemesis::garble(NodeId id) {
   const std::vector<DiskRange> sectors = cluster_.simulation().interrupted_sectors(id);
@@ -220,6 +224,7 @@ void Nemesis::garble(NodeId id) {
   const auto contents = cluster_.simulation().disk(id)->contents(sector.path);
   if (!contents || sector.offset >= contents->size()) return;
   const bool is_harmless = limits_.must_survive_garbling(id);
+  if (!is_harmless && !cluster_.can_salvage()) return;  // nothing would repair the damage
   const std::uint64_t block = disk_of(cluster_.simulation(), id).files().block_bytes("/");
   const std::uint64_t bytes = is_harmless && random.chance(500000) ? block : sector.size;
   Corruption garbled = zeros_at(sector.path, *contents, sector.offset - sector.offset % bytes, bytes);
