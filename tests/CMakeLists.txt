@@ -128,7 +128,7 @@ if(TARGET libraft_http AND LIBRAFT_TLS)
   libraft_warnings(http_echo)
 endif()
 if(TARGET libraft_readable)
-  libraft_test(unit_readable DIR unit/readable LABELS unit LIBRARIES libraft_readable libraft_suites)
+  libraft_test(unit_readable DIR unit/readable LABELS unit LIBRARIES libraft_readable libraft_testkit)
   target_include_directories(unit_readable PRIVATE
     ${PROJECT_SOURCE_DIR}/libraft/readable/src ${PROJECT_SOURCE_DIR}/libraft/http/src)
 endif()

@@ -12,7 +12,7 @@ from harness.matrix import matrix
 def test_a_node_with_a_full_disk_gives_the_reason_and_the_others_continue(cluster):
     # Without snapshots, the log is the file that grows.
     nodes = full, *others = cluster.create(3, env=QUICK | {"RAFT_SNAPSHOT_THRESHOLD": "100000"})
-    full.wrapper = ["prlimit", f"--fsize={40 * 1024}"]
+    full.wrapper = ["prlimit", f"--fsize={60 * 1024}"]
     cluster.start_nodes(nodes)
     values = cluster.write_keys("key", 30, size=2000)
     wait_until(lambda: full.request("GET", "/health").is_error(503, "node_failed"), "n1 has failed")

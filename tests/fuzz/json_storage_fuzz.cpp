@@ -15,6 +15,8 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <string>
+#include <string_view>
 
 #include "base/digest.hpp"
 #include "fuzz/fuzz.hpp"
@@ -171,10 +173,15 @@ std::vector<Files> valid_files() {
   return all;
 }
 
+bool is_in_padding(std::string_view text, std::size_t at) {
+  return text.substr(at, 16) == std::string(16, ' ');
+}
+
 /// Valid files, and all logs that may remain after the log file was cut.
 struct Variant {
   explicit Variant(Files of) : files(std::move(of)) {
     for (std::size_t size = 0; size <= files[1]->size(); ++size) {
+      if (is_in_padding(*files[1], size)) continue;
       Files cut = files;
       cut[1]->resize(size);
       if (auto seen = try_files(cut)) states.push_back(*std::move(seen));
@@ -260,7 +267,7 @@ void try_damaged(Choices choices) {
 void try_any(Choices choices) {
   Files files;
   for (auto& file : files) {
-    if (choices.byte() % 8 != 0) file = std::string(choices.bytes(choices.below(2000)));
+    if (choices.byte() % 8 != 0) file = std::string(choices.bytes(choices.below(20'000)));
   }
   try_files(files);
 }
@@ -351,6 +358,7 @@ std::vector<std::string> libraft::fuzz::seeds() {
       plain += bytes.empty() ? text({0}) : text({1, bytes.size() / 256, bytes.size() % 256}) + bytes;
       // Changing a digit usually leaves valid JSON, which only the checksum can reveal.
       for (std::size_t at = 0; at < bytes.size(); at += 7) {
+        if (is_in_padding(bytes, at)) continue;
         const std::string place = bytes.size() > 256 ? text({at / 256, at % 256}) : text({at});
         all.push_back(text({1, variant, 0, file}) + place + text({0, '7'}));
       }

@@ -37,7 +37,7 @@ void expect_corrupt(Node& node, const std::string& file, const std::string& what
 TEST_CASE("json storage: a last batch that ends at any byte is a torn write") {
   auto node = three_batches();
   const std::string log = node->file(kLogPath);
-  for (std::size_t cut = line_of(log, 4); cut < log.size(); ++cut) {
+  for (const std::size_t cut : places_in(log, line_of(log, 4), log.size())) {
     node->disk.put(kLogPath, log.substr(0, cut));
     INFO("cut at byte " << cut << " of " << log.size());
     auto state = node->reopen();
@@ -52,7 +52,7 @@ TEST_CASE("json storage: a last batch that ends at any byte is a torn write") {
 TEST_CASE("json storage: a damaged last batch is removed, whichever byte is wrong") {
   auto node = three_batches();
   const std::string log = node->file(kLogPath);
-  for (std::size_t at = line_of(log, 4); at < log.size(); ++at) {
+  for (const std::size_t at : places_in(log, line_of(log, 4), log.size())) {
     for (const char wrong : {'\0', '\n', static_cast<char>(log[at] ^ 1)}) {
       if (log[at] == wrong) continue;
       std::string damaged = log;
@@ -125,7 +125,7 @@ TEST_CASE("json storage: zeros behind the last batch are a torn write") {
 TEST_CASE("json storage: any wrong byte before the last batch is refused") {
   auto node = three_batches();
   const std::string log = node->file(kLogPath);
-  for (std::size_t at = 0; at < line_of(log, 4); ++at) {
+  for (const std::size_t at : places_in(log, 0, line_of(log, 4))) {
     for (const char wrong : {'\0', '\n', static_cast<char>(log[at] ^ 1)}) {
       if (log[at] == wrong) continue;
       std::string damaged = log;
@@ -178,7 +178,7 @@ TEST_CASE("json storage: damage to the lines that a compaction copied is refused
   node->close_without_mark();
   const std::string log = node->file(kLogPath);
   CHECK(log.find("\"index\":4") == std::string::npos);
-  for (std::size_t at = 0; at < log.size(); ++at) {
+  for (const std::size_t at : places_in(log, 0, log.size())) {
     std::string damaged = log;
     damaged[at] = static_cast<char>(damaged[at] ^ 1);
     node->disk.put(kLogPath, damaged);
@@ -196,7 +196,7 @@ TEST_CASE("json storage: an empty or zeroed log is refused unless the node is ne
     auto fresh = Node::formatted();
     fresh->storage->close();
     const std::string header = fresh->file(kLogPath);
-    for (std::size_t size = 0; size < header.size(); ++size) {
+    for (const std::size_t size : places_in(header, 0, header.size())) {
       fresh->disk.put(kLogPath, header.substr(0, size));
       CHECK(fresh->reopen().last == LogId{});
       CHECK(fresh->file(kLogPath) == header);

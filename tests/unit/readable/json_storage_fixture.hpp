@@ -10,6 +10,7 @@
 #include <libraft/storage/json_storage.hpp>
 #include <libraft/testkit/fault_file_system.hpp>
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -103,6 +104,26 @@ inline std::string snapshot_data(libraft::Storage& from) {
   REQUIRE(count);
   REQUIRE(*count == data.size());
   return data;
+}
+
+/// Returns a log that was never compacted as a release without padding writes it.
+inline std::string unpadded(std::string_view log) {
+  std::string lines;
+  for (std::size_t at = 0; at < log.size(); at = log.find('\n', at) + 1) {
+    std::string_view members = log.substr(at, log.find(",\"checksum\"", at) - at);
+    members = members.substr(0, members.find_last_not_of(' ') + 1);
+    lines += storage::sealed_line(std::string(members) + "}");
+  }
+  return lines;
+}
+
+/// Returns the offsets from `begin` to before `end`. Of the inner blanks of a padding, it takes one in each sector.
+inline std::vector<std::size_t> places_in(std::string_view log, std::size_t begin, std::size_t end) {
+  std::vector<std::size_t> places;
+  for (std::size_t at = begin; at < end; ++at) {
+    if (at % 512 == 0 || log.substr(at - 1, 3) != "   ") places.push_back(at);
+  }
+  return places;
 }
 
 /// A storage with its own simulated disk.

@@ -70,13 +70,13 @@ TEST_CASE_METHOD(MarkedNode, "json storage: both copies of the mark match the ex
   "currentTerm": 1,
   "votedForId": "0000000000000002",
   "batch": 3,
-  "logBytes": 878,
+  "logBytes": 16384,
   "lastIndex": 6,
   "lastTerm": 1,
   "lostIndex": 0,
   "lostTerm": 0,
   "memo": "memo",
-  "checksum": "54599c97f1a39b1e"
+  "checksum": "552c559598a89506"
 }
 )");
 }
@@ -111,7 +111,7 @@ TEST_CASE_METHOD(MarkedNode, "json storage: close, idleness, a vote, a memo and 
 TEST_CASE_METHOD(MarkedNode, "json storage: a log that ends at any byte before its mark has lost entries") {
   storage->close();
   const auto closed = disk.image();
-  for (std::size_t size = 0; size < whole.size(); ++size) {
+  for (const std::size_t size : places_in(whole, 0, whole.size())) {
     INFO("cut at byte " << size);
     storage = nullptr;
     disk.restore(closed);

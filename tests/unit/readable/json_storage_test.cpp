@@ -105,7 +105,7 @@ TEST_CASE("json storage: the files match the examples in docs/internals/formats.
 }
 )");
   CHECK(
-      node->file(kLogPath) ==
+      unpadded(node->file(kLogPath)) ==
       R"({"format":2,"cluster":"00000000000000c1","group":0,"node":"n1","nodeId":"0000000000000001","incarnation":"000000000000abcd","baseIndex":0,"baseTerm":0,"batch":0,"keptBytes":0,"checksum":"082dad3bfbcc0647"}
 {"index":1,"term":1,"batch":1,"part":1,"parts":3,"kind":"configuration","configuration":{"voters":[{"name":"n1","id":"0000000000000001","address":"http://localhost:9081","incarnation":"000000000000abcd"},{"name":"n2","id":"0000000000000002","address":"http://localhost:9082","incarnation":"0000000000000000"}],"outgoingVoters":[],"learners":[],"founder":"000000000000abcd"},"checksum":"0d5475f193b15bb3"}
 {"index":2,"term":1,"batch":1,"part":2,"parts":3,"kind":"command","command":"1 set 4 5 name luffy","checksum":"bb38b4a085040aea"}
@@ -156,7 +156,7 @@ TEST_CASE("json storage: the files match the examples in docs/internals/formats.
 }
 )");
   CHECK(
-      node->file(kLogPath) ==
+      unpadded(node->file(kLogPath)) ==
       R"({"format":2,"cluster":"00000000000000c1","group":0,"node":"n1","nodeId":"0000000000000001","incarnation":"000000000000abcd","baseIndex":2,"baseTerm":1,"batch":2,"keptBytes":0,"checksum":"ba2090ffca46259a"}
 )");
 }
@@ -505,7 +505,7 @@ TEST_CASE("json storage: a write to a full disk changes nothing and can be retri
 }
 
 TEST_CASE("json storage: a first start that a full disk cuts short anywhere can be repeated") {
-  for (std::uint64_t bytes = 0; bytes < 1500; bytes += 50) {
+  for (std::uint64_t bytes = 0; bytes < 7000; bytes += 100) {
     Node node;
     const auto start = [&node] {
       const auto opened = node.storage->open();

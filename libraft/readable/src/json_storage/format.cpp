@@ -97,6 +97,13 @@ std::string sealed_text(std::string object) {
   return object;
 }
 
+void pad_last_line(std::string& lines, std::size_t blanks) {
+  lines.resize(lines.rfind(kLineSeal));
+  const std::size_t begin = lines.rfind('\n') + 1;  // 0 if there is only one line
+  lines.append(blanks, ' ');
+  lines += line_seal(base::digest64(std::string_view(lines).substr(begin)));
+}
+
 bool is_sealed_line(std::string_view line) {
   return is_sealed(line, kLineSeal, kLineEnd);
 }

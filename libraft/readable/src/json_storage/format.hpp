@@ -12,6 +12,7 @@
 #include <libraft/storage.hpp>
 #include <libraft/types.hpp>
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -49,6 +50,9 @@ void write_identity(json::Writer& to, const Identity& identity, const NodeNames&
 [[nodiscard]] std::string sealed_line(std::string object);
 /// Adds the seal to a JSON object of Style::pretty.
 [[nodiscard]] std::string sealed_text(std::string object);
+/// Inserts `blanks` before the seal of the last line of `lines`, and seals that line again. The blanks are white space
+/// of JSON, so no reader needs to know them.
+void pad_last_line(std::string& lines, std::size_t blanks);
 /// Returns only the seal, for texts that are written in pieces.
 [[nodiscard]] std::string line_seal(std::uint64_t checksum);
 [[nodiscard]] std::string text_seal(std::uint64_t checksum);

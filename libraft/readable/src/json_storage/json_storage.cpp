@@ -53,6 +53,10 @@ StateRecord JsonStorage::state_for(const WriteBatch& batch) const {
   return state;
 }
 
+bool JsonStorage::cuts_log(const WriteBatch& batch) const {
+  return batch.truncate_from && *batch.truncate_from <= log_->last();
+}
+
 std::error_code JsonStorage::check(const WriteBatch& batch, LogIndex snapshot) {
   const std::string_view rule = libraft::storage::broken_rule(batch, log_->start(), log_->last(), snapshot);
   return rule.empty() ? std::error_code{} : fail_for_good(errc::invalid_argument, "", rule);
@@ -70,6 +74,7 @@ std::error_code JsonStorage::apply(const WriteBatch& batch) {
   }
   const bool is_milestone = (batch.hard_state && *batch.hard_state != state_.hard_state) || batch.new_start;
   if (const auto error = change(batch)) return error;
+  padding_bytes_ = log_->take_padding();
   superblock_->on_written(batch, log_->extent());
   if (log_->is_removed()) return check_folder();
   if (!is_milestone && !libraft::storage::changes_voters(batch)) return {};
@@ -79,8 +84,12 @@ std::error_code JsonStorage::apply(const WriteBatch& batch) {
 }
 
 std::error_code JsonStorage::change(const WriteBatch& batch) {
+  const bool compacts = batch.new_start && *batch.new_start != state_.base;
+  if (cuts_log(batch) || (!compacts && !batch.entries.empty())) {  // only these append to the present file
+    if (const auto error = log_->align(state_.base)) return failed_write(error, kLogName);
+  }
   const StateRecord before = state_;
-  const auto error = batch.new_start && *batch.new_start != state_.base ? compact(batch) : append(batch);
+  const auto error = compacts ? compact(batch) : append(batch);
   if (!error || usable()) return error;
   // The disk is full. The term and the vote may be written already, but no part of the batch may stay.
   const auto failure = restore_state(before);
@@ -89,14 +98,13 @@ std::error_code JsonStorage::change(const WriteBatch& batch) {
 
 std::error_code JsonStorage::append(const WriteBatch& batch) {
   if (const auto error = replace_state(state_for(batch))) return error;
-  const bool cuts = batch.truncate_from && *batch.truncate_from <= log_->last();
-  const auto error = log_->append(cuts ? batch.truncate_from : std::nullopt, batch.entries);
+  const auto error = log_->append(cuts_log(batch) ? batch.truncate_from : std::nullopt, batch.entries);
   return error ? failed_write(error, kLogName) : error;
 }
 
 /// Writes the new log first, because it needs the most space. If the disk is full, nothing has changed yet.
 std::error_code JsonStorage::compact(const WriteBatch& batch) {
-  const bool cuts = batch.truncate_from && *batch.truncate_from <= log_->last();
+  const bool cuts = cuts_log(batch);
   const auto truncate_from = cuts ? batch.truncate_from : std::nullopt;
   if (const auto error = log_->prepare_rewrite(*batch.new_start, truncate_from, batch.entries)) {
     return failed_write(error, kLogName);

@@ -10,6 +10,8 @@
 #include <libraft/file_system.hpp>
 #include <libraft/storage.hpp>
 
+#include <atomic>
+#include <cstdint>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -41,6 +43,7 @@ class JsonStorage final : public Storage {
   std::error_code write_memo(std::string_view memo) override;
   std::error_code tend() override;
   Result<std::uint64_t> free_bytes() override { return files_->free_bytes(folder_); }
+  [[nodiscard]] std::uint64_t last_padding_bytes() const noexcept override { return padding_bytes_; }
   [[nodiscard]] std::string error_detail() const override;
   [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
 
@@ -95,6 +98,7 @@ class JsonStorage final : public Storage {
   std::error_code record_superblock();
   std::error_code check_folder();
   std::error_code restore_state(const StateRecord& before);
+  [[nodiscard]] bool cuts_log(const WriteBatch& batch) const;
   [[nodiscard]] StateRecord state_for(const WriteBatch& batch) const;
 
   std::string folder_;
@@ -105,6 +109,7 @@ class JsonStorage final : public Storage {
   std::unique_ptr<LogFile> log_;
   std::unique_ptr<SuperblockKeeper> superblock_;
   std::shared_ptr<SnapshotDraft::Shared> drafts_;
+  std::atomic<std::uint64_t> padding_bytes_ = 0;
 
   mutable std::mutex mutex_;  // guards the members below, which other threads read
   bool formatted_ = false;

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 namespace libraft::readable::storage {
@@ -14,6 +15,9 @@ namespace {
 using libraft::storage::EntryMarks;
 
 constexpr std::size_t kCopyBytes = 1u << 20u;
+/// See FileSystem::block_bytes.
+constexpr std::uint64_t kPageBytesMin = 4u << 10u;
+constexpr std::uint64_t kPageBytesMax = 64u << 10u;
 
 /// Turns errc::no_space into errc::io_error. Callers may take errc::no_space as a promise that nothing has changed, so
 /// use this function where that is not certain.
@@ -54,6 +58,12 @@ Term term_at(const LogScan& scan, LogIndex index) {
 
 // --- Opening -------------------------------------------------------------------------------------------------------
 
+LogFile::LogFile(FileSystem& files, std::string directory, NodeNames& names)
+    : files_(&files),
+      directory_(std::move(directory)),
+      names_(names),
+      page_bytes_(std::bit_ceil(std::clamp(files.block_bytes(directory_), kPageBytesMin, kPageBytesMax))) {}
+
 std::error_code LogFile::create() {
   auto file = files_->open(path(), OpenMode::create_or_truncate);
   if (!file) return file.error();
@@ -75,10 +85,10 @@ Result<std::shared_ptr<LogFile::ReadSide>> LogFile::open_files() {
 std::error_code LogFile::check(const LogScan& scan, const StateRecord& state, bool may_be_empty,
                                std::string& why) const {
   if (!scan.has_header) {
-    // The header is synced before anything else is written. So it can only be incomplete if a new node crashed during
-    // its first write, or if the file has lost its content.
+    // The header is synced before anything else is written. So it can only be missing if a new node crashed during its
+    // first start, or if the file has lost its content.
     const std::uint64_t header_bytes = header_line({state.identity, {}, 0, 0}, names_).size();
-    if (may_be_empty && scan.file_size <= header_bytes) return {};
+    if (may_be_empty && scan.file_size <= header_bytes + padding_after(header_bytes)) return {};
     why = scan.file_size == 0 ? "the file is empty, but raft_state.json is not that of a new node"
                               : "line 1 (byte 0) is damaged";
     return errc::corrupt_data;
@@ -125,37 +135,42 @@ Result<LogFile::Contents> LogFile::open(const StateRecord& state, LogScan scan, 
     index_ = std::move(scan.index);
     readable_end_ = end_;
   }
-  if (scan.torn_tail) {
-    if (const auto error = cut_file(scan.torn_tail->offset)) return error;
-  }
-  const std::uint64_t durable_end = mark.extent == extent() && mark.last == scan.last ? end_ : scan.batch_offset;
-  if (const auto error = scan.has_header ? write_again(durable_end) : write_first_header()) return error;
-  // A compaction was interrupted, and the file ends before the base. The next entry would leave a gap, so rewrite the
-  // file.
-  if (scan.last.index < state.base.index) {
-    if (const auto error = prepare_rewrite(state.base, std::nullopt, {})) return error;
-    if (const auto error = commit_rewrite()) return error;
+  // If a compaction was interrupted, the file may end before the base, and the next entry would leave a gap. A cut
+  // within a page would write that page.
+  if (!scan.has_header || scan.last.index < state.base.index || (scan.torn_tail && padding_after(end_) != 0)) {
+    if (const auto error = replace_with_copy(state.base)) return error;
+  } else {
+    const bool is_durable = mark.extent == extent() && mark.last == scan.last;
+    if (const auto error = make_durable(is_durable ? end_ : scan.batch_offset)) return error;
+    if (const auto error = scan.torn_tail ? cut_file(end_) : std::error_code{}) return error;
   }
   scan.configurations.start_after(state.base.index);
   return Contents{runs_behind(std::move(scan.term_runs), state.base), std::move(scan.configurations)};
 }
 
-std::error_code LogFile::write_first_header() {
-  const std::string header = header_line({identity_, {}, 0, 0}, names_);
-  if (const auto error = file_->write_at(0, header)) return error;
-  if (const auto error = file_->sync()) return error;
-  end_ = header.size();
-  const std::lock_guard lock(mutex_);
-  readable_end_ = end_;
-  return {};
+/// Makes the last batch durable, which begins at `offset`. It may have been acknowledged, so it is written again only
+/// if the device has other bytes than the cache. That happens if a process was killed just after its sync had failed.
+std::error_code LogFile::make_durable(std::uint64_t offset) {
+  if (offset == end_) return {};
+  std::string cached(base::to_size(end_ - offset), '\0');
+  const auto got = file_->read_at(offset, std::span<char>(cached));
+  if (!got) return got.error();
+  if (*got != cached.size()) return errc::io_error;
+  if (const auto error = sync_written(offset, cached)) return error;
+  std::string stored(cached.size(), '\0');
+  const auto count = file_->read_from_device(offset, std::span<char>(stored));
+  if (count && *count == stored.size() && stored == cached) return {};
+  if (const auto error = file_->write_at(offset, cached)) return error;
+  return sync_written(offset, cached);
 }
 
-/// Writes the last batch again and syncs it. If a sync of an earlier process failed, the lines may be readable but not
-/// on the disk. Another sync alone would not help: after the error, the kernel may treat the unwritten pages as clean.
-std::error_code LogFile::write_again(std::uint64_t offset) {
-  if (offset == end_) return {};
-  if (const auto error = copy_bytes(*file_, offset, end_ - offset, *file_, offset)) return error;
-  return file_->sync();
+/// Syncs the file, which has `text` at `offset`. After a failure, the content of the disk is unknown, even if the error
+/// is errc::no_space.
+std::error_code LogFile::sync_written(std::uint64_t offset, std::string_view text) {
+  const auto error = file_->sync();
+  // The kernel may now treat the unwritten pages as clean. The sync of the next start must write them.
+  if (error) static_cast<void>(file_->write_at(offset, text));
+  return final_error(error);
 }
 
 std::error_code LogFile::cut_file(std::uint64_t end) {
@@ -168,6 +183,14 @@ std::error_code LogFile::cut_file(std::uint64_t end) {
 
 // --- Appending -----------------------------------------------------------------------------------------------------
 
+std::size_t LogFile::padding_after(std::uint64_t bytes) const {
+  return base::to_size((page_bytes_ - bytes % page_bytes_) % page_bytes_);
+}
+
+std::error_code LogFile::align(const LogId& base) {
+  return padding_after(end_) == 0 ? std::error_code{} : replace_with_copy(base);
+}
+
 Result<LogFile::Lines> LogFile::lines_of(std::uint64_t batch, std::optional<LogIndex> cut,
                                          const EntryRange& entries) const {
   BatchPlace place{batch, 0, entries.size() + (cut ? 1 : 0)};
@@ -178,7 +201,7 @@ Result<LogFile::Lines> LogFile::lines_of(std::uint64_t batch, std::optional<LogI
   }
   for (const Entry& entry : entries) {
     // JSON escapes turn a byte into at most six.
-    if (entry.data.size() > kLineBytesMax / 6 - 1024) return errc::message_too_large;
+    if (entry.data.size() > (kLineBytesMax - kPageBytesMax) / 6 - 1024) return errc::message_too_large;
     ++place.part;
     lines.offsets.push_back(lines.text.size());
     lines.text += entry_line(place, entry, names_);
@@ -188,17 +211,19 @@ Result<LogFile::Lines> LogFile::lines_of(std::uint64_t batch, std::optional<LogI
 
 std::error_code LogFile::append(std::optional<LogIndex> truncate_from, const EntryRange& entries) {
   if (!truncate_from && entries.empty()) return {};
-  const auto lines = lines_of(batch_ + 1, truncate_from, entries);
+  auto lines = lines_of(batch_ + 1, truncate_from, entries);
   if (!lines) return lines.error();
+  const std::size_t padding = padding_after(lines->text.size());
+  pad_last_line(lines->text, padding);
   if (const auto error = file_->write_at(end_, lines->text)) {
     if (error != errc::no_space) return error;
     const auto failure = cut_file(end_);
     return failure ? failure : error;
   }
-  // After a failed sync, the content of the disk is unknown, even if the error is errc::no_space.
-  if (const auto error = file_->sync()) return final_error(error);
+  if (const auto error = sync_written(end_, lines->text)) return error;
 
   ++batch_;
+  padding_ = padding;
   const std::lock_guard lock(mutex_);
   if (truncate_from) {
     index_.truncate(*truncate_from);
@@ -230,6 +255,11 @@ std::error_code LogFile::roll_back(Position to) {
 
 // --- Rewriting -----------------------------------------------------------------------------------------------------
 
+std::error_code LogFile::replace_with_copy(const LogId& base) {
+  if (const auto error = prepare_rewrite(base, std::nullopt, {})) return error;
+  return commit_rewrite();
+}
+
 std::error_code LogFile::prepare_rewrite(const LogId& base, std::optional<LogIndex> truncate_from,
                                          const EntryRange& entries) {
   Rewrite rewrite;
@@ -254,7 +284,8 @@ std::error_code LogFile::prepare_rewrite(const LogId& base, std::optional<LogInd
   if (!entries.empty()) rewrite.first_new = entries.front().id.index;
 
   const LogHeader header{identity_, base, rewrite.batch, rewrite.copied_bytes + rewrite.lines.text.size()};
-  const std::string line = header_line(header, names_);
+  std::string line = header_line(header, names_);
+  pad_last_line(line, padding_after(line.size() + header.kept_bytes));  // the file then ends with a whole page
   rewrite.header_bytes = line.size();
   if (const auto error = write_replacement(rewrite, line)) {
     abandon_rewrite();

@@ -16,20 +16,24 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <system_error>
+#include <utility>
 #include <vector>
 
 namespace libraft::readable::storage {
 
 /// Invariant: the file is synced up to `end_` and contains whole batches. The index leads to the entries of the log.
 ///
-/// If append() or prepare_rewrite() returns errc::no_space, nothing has changed. After any other error of a call that
-/// writes, the log is unusable. One thread writes, and read() may run in others at the same time.
+/// A power failure can garble each page that a write touches. So each write is padded to the end of a page, and no
+/// later write touches that page. A file that ends within a page is replaced by align(), and never changed.
+///
+/// If align(), append() or prepare_rewrite() returns errc::no_space, nothing has changed. After any other error of a
+/// call that writes, the log is unusable. One thread writes, and read() may run in others at the same time.
 class LogFile {
  public:
   /// Adds the names in the file to `names`.
-  LogFile(FileSystem& files, std::string directory, NodeNames& names)
-      : files_(&files), directory_(std::move(directory)), names_(names) {}
+  LogFile(FileSystem& files, std::string directory, NodeNames& names);
 
   /// Creates an empty file and syncs it.
   [[nodiscard]] std::error_code create();
@@ -43,16 +47,21 @@ class LogFile {
   /// `may_be_empty` means that the node has never written anything, or that the mark knows what an empty file has lost.
   /// On an error, sets `why`.
   [[nodiscard]] Result<LogScan> inspect(const StateRecord& state, bool may_be_empty, std::string& why) const;
-  /// Takes the file over, as inspect() has found it. Removes a torn write, and writes the last batch again (see
-  /// write_again()), unless `mark` shows that it is durable.
+  /// Takes the file over, as inspect() has found it. Removes a torn write, and makes the last batch durable, unless
+  /// `mark` shows that it is.
   [[nodiscard]] Result<Contents> open(const StateRecord& state, LogScan scan, const Superblock& mark);
 
   [[nodiscard]] LogExtent extent() const { return {batch_, end_}; }
   /// Returns true if the file was deleted, so that nothing in it is durable.
   [[nodiscard]] bool is_removed() { return file_->is_removed(); }
 
-  /// Writes a truncation and entries as one batch, with one sync.
+  /// Replaces a file that ends within a page, because it was written without padding or with smaller pages. `base` is
+  /// the start of the log. No rewrite may be prepared.
+  [[nodiscard]] std::error_code align(const LogId& base);
+  /// Writes a truncation and entries as one batch, with one sync. Call align() first.
   [[nodiscard]] std::error_code append(std::optional<LogIndex> truncate_from, const EntryRange& entries);
+  /// Returns the bytes of padding in the last append(), and 0 if it is called again.
+  [[nodiscard]] std::uint64_t take_padding() { return std::exchange(padding_, 0); }
 
   /// Writes and syncs a replacement for this file: the entries after `base` and before `truncate_from`, then `entries`.
   /// The replacement has no effect before commit_rewrite(), and lacks entries that are appended in between.
@@ -106,8 +115,11 @@ class LogFile {
   [[nodiscard]] Result<std::shared_ptr<ReadSide>> open_files();
   [[nodiscard]] std::error_code check(const LogScan& scan, const StateRecord& state, bool may_be_empty,
                                       std::string& why) const;
-  [[nodiscard]] std::error_code write_first_header();
-  [[nodiscard]] std::error_code write_again(std::uint64_t offset);
+  /// Returns the number of blanks that fill the page in which `bytes` end.
+  [[nodiscard]] std::size_t padding_after(std::uint64_t bytes) const;
+  [[nodiscard]] std::error_code replace_with_copy(const LogId& base);
+  [[nodiscard]] std::error_code make_durable(std::uint64_t offset);
+  [[nodiscard]] std::error_code sync_written(std::uint64_t offset, std::string_view text);
   [[nodiscard]] std::error_code cut_file(std::uint64_t end);
   [[nodiscard]] std::error_code write_replacement(const Rewrite& rewrite, const std::string& header);
   [[nodiscard]] Result<std::uint64_t> offset_of(LogIndex index);
@@ -115,10 +127,12 @@ class LogFile {
   FileSystem* files_;
   std::string directory_;
   NodeNames& names_;
+  std::uint64_t page_bytes_;
   Identity identity_;
   std::unique_ptr<File> file_;
   std::uint64_t end_ = 0;
   std::uint64_t batch_ = 0;
+  std::uint64_t padding_ = 0;
   std::optional<Rewrite> rewrite_;
 
   mutable std::mutex mutex_;  // guards the members below, which read() uses in other threads

@@ -1,9 +1,9 @@
 // Reads raft_log.jsonl when a storage is opened, and distinguishes a torn write from other damage.
 //
-// Batch n+1 is written only after batch n was synced. A crash can therefore damage only the last batch. It is removed
-// as a whole, and the mark tells whether it was acknowledged (see mark.hpp). Some of its lines may be intact, because
-// pages reach the disk in any order. Damage before an intact line of a later batch, or in the lines that a compaction
-// copied, affects synced data and is an error.
+// Batch n+1 is written only after batch n was synced, and to other pages. A crash can therefore damage only the last
+// batch. It is removed as a whole, and the mark tells whether it was acknowledged (see superblock.hpp). Some of its
+// lines may be intact, because pages reach the disk in any order. Damage before an intact line of a later batch, or in
+// the lines that a compaction copied, affects synced data and is an error.
 #pragma once
 
 #include "json_storage/format.hpp"

@@ -26,7 +26,8 @@ struct JsonOptions {
 /// Creates a storage that keeps the data of a node in text files in `folder`:
 ///
 /// - `raft_state.json`: the term, the vote, the start of the log and the members. It is replaced as a whole.
-/// - `raft_log.jsonl`: one line for each entry. Each batch is appended with one sync.
+/// - `raft_log.jsonl`: one line for each entry. Each batch is appended with one sync. It is padded with blanks to
+///   FileSystem::block_bytes, mostly 4 KiB, so that a power failure cannot garble an earlier one.
 /// - `snapshot.json`: the newest snapshot, which also stays in memory.
 /// - `raft_mark_a.json`, `raft_mark_b.json`: two copies of the memo and of where the log ended.
 ///
