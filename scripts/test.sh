@@ -4,8 +4,8 @@
 # Usage: scripts/test.sh [--quick | --ci | --full] [--strict] [--continue] [--stage NAME]...
 #   (no option)   the tests of the library and the kvserver, some simulations, and a cluster that loses its leader
 #   --quick       leave out the tests that need kvserver processes
-#   --ci          the gate: also all other tests, more simulations, sanitizers and linters; must pass before each change
-#   --full        all that with a fresh seed, longer searches, mutants, fuzzers and upgrades from 0.13.0
+#   --ci          the gate: also all other tests, more simulations, AddressSanitizer and linters; must pass before each change
+#   --full        all that with a fresh seed, longer searches, ThreadSanitizer, mutants, fuzzers and upgrades
 #   --strict      treat the compiler's warnings as errors. Without another mode, this is the first part of --ci
 #   --continue    count the stages that have passed on this commit and in this mode, instead of repeating them
 #   --stage NAME  only this stage, and the build that it needs; can be repeated

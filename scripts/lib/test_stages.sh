@@ -11,7 +11,7 @@ stages_of() {
   case "$1" in
     quick) echo setup build test seeds ;;
     default) echo "$(stages_of quick)" failover ;;
-    ci) echo "$(stages_of default)" {build,test}-{release,tsan,asan} simulate process-sanitized lint ;;
+    ci) echo "$(stages_of default)" {build,test}-{release,asan} simulate lint ;;
     full) echo "${all_stages[@]:0:${#all_stages[@]}-4}" ;;
   esac
 }
@@ -124,13 +124,13 @@ build_programs() {
   build "$1" "${targets[@]}"
 }
 
-# The code with real threads, and for AddressSanitizer also the code that parses bytes.
+# The code with real threads.
 tsan_programs='unit_(runtime|hosts|storage|transport|http|readable|admin|kvserver)|conformance|calls'
-asan_programs="$tsan_programs|unit_(base|codec)|http_echo"
-asan_programs+='|fuzz_(codec|tcp_frame|wal_storage|message_json|client_api)'
-# The full run adds the protocol on virtual time, the samples and the tools.
-more_asan_programs='unit_core|unit_node|unit_raftctl|paper|scenario|fuzz_schedule|fuzz_json_storage|sample_[a-z_]*'
-more_asan_programs+='|storage_crash|raft_[a-z_]*'
+# The lifetimes of calls and connections, and the code that parses bytes from other machines.
+asan_programs='unit_(runtime|transport|http|codec)|calls|http_echo|fuzz_(codec|tcp_frame|wal_storage|message_json|client_api)'
+# The full run adds the other code with real threads, the protocol on virtual time, the samples and the tools.
+more_asan_programs="$tsan_programs|unit_base|unit_core|unit_node|unit_raftctl|paper|scenario|fuzz_schedule|fuzz_json_storage"
+more_asan_programs+='|sample_[a-z_]*|storage_crash|raft_[a-z_]*'
 
 stage_build_asan() {
   [ "$mode" != full ] || asan_programs+="|$more_asan_programs"
@@ -193,8 +193,8 @@ stage_test_asan() {
     tests+="|^($more_asan_programs):|^docs: [a-z_]* runs|^fuzz: (schedule|json_storage) runs|: test_(tools|storage_crash)\.py::"
     run_ctest test-asan asan -R "$tests" -E '^sample_programs:|json storage: .*(power failure|at each call)'
   else
-    echo "with this sanitizer, only the full run has the tests that match: $searches"
-    run_ctest test-asan asan -R "$tests" -E "$searches"
+    echo "only the full run has ThreadSanitizer, and with this sanitizer, the programs that match: $more_asan_programs"
+    run_ctest test-asan asan -R "$tests"
   fi
 }
 
