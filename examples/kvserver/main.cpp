@@ -34,7 +34,7 @@ void print_help() {
       "  --recover       start a new cluster from the data of this node, if a majority is lost for good\n"
       "  --restore FILE  start a new cluster from a backup that raftctl has made; - is the standard input\n"
       "  --give-way      set the data aside, so that this node joins the other cluster after a split brain\n"
-      "  --resume        let this node serve again after a node of another cluster has stopped it\n\n"
+      "  --resume        let this node serve again after a stranger or a divergence has stopped it\n\n"
       "All settings are environment variables. An empty variable counts as not set, except NODE_ID.\n\n");
   for (const kvserver::Variable& variable : kvserver::variables()) {
     fmt::print("  {:<24} {}\n  {:<24} default: {}\n", variable.name, variable.meaning, "", variable.default_value);
