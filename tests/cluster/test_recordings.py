@@ -4,6 +4,8 @@ The sandbox gives the nodes the addresses that they had. The node with the torn 
 needs it would wait for the absent member.
 """
 
+import json
+
 import pytest
 
 from harness import QUICK, wait_until
@@ -17,6 +19,13 @@ pytestmark = pytest.mark.usefixtures("sandbox")
 
 def each(*names):
     return pytest.mark.parametrize("recording", recordings(*names), ids=str)
+
+
+def test_each_released_format_has_its_recordings():
+    firsts = {"uneven": 1, "joint": 2, "held": 2, "risen": 3, "hosts": 7, "two-of-three": 10, "two-of-three-hosts": 10}
+    wanted = {name: list(range(first, 11)) for name, first in firsts.items()} | {"upgraded": [9]}
+    found = {name: sorted(json.loads(each.path.read_text())["format"] for each in recordings(name)) for name in wanted}
+    assert found == wanted
 
 
 def create_nodes(cluster, recording):

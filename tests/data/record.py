@@ -44,6 +44,13 @@ def position(status: dict[str, Any]) -> dict[str, Any]:
     return {name: status[name] for name in POSITION if name in status}
 
 
+def has_risen(status: dict[str, Any], version: int) -> bool:
+    """The oldest formats do not show their version. Their third entry raises it."""
+    if "clusterVersion" in status:
+        return bool(status["clusterVersion"] == version)
+    return bool(version == 2 or status.get("commitIndex", 0) >= 3)
+
+
 def files_in(folder: Path) -> Files:
     def head_of(path: Path) -> bytes:
         with path.open("rb") as file:
@@ -80,7 +87,7 @@ def write_keys(stage: Stage, leader: Node, manifest: Manifest, prefix: str) -> N
 
     for key, value in (("ключ", "значение"), ("lines", 'a\n"b"\t\\'), ("empty", "")):
         put(f"{prefix}-{key}", value)
-    if leader.status().get("clusterVersion", 2) >= 5:
+    if leader.status().get("clusterVersion", 2) >= 6:  # the kvserver of format 5 ignores these headers
         put(prefix, "first", {"X-Client-Id": prefix, "X-Request-Seq": "1"})
         manifest["sessions"].append(prefix)
     put(prefix, "second")
@@ -106,7 +113,7 @@ def record_nodes(stage: Stage, storage: str, *, is_joint: bool = False, all_star
         node.env["RAFT_SNAPSHOT_THRESHOLD"] = str(threshold if stage.format == 1 else 1000)
     leader = cluster.start_nodes(nodes if all_start else nodes[:-1])
     version = VERSIONS[stage.format] if all_start else 2
-    wait_until(lambda: all(node.status().get("clusterVersion", 2) == version for node in cluster.awake()), "it rises")
+    wait_until(lambda: all(has_risen(node.status(), version) for node in cluster.awake()), "it rises")
     follower, *more, behind = cluster.others(leader)
     manifest: Manifest = {"settings": settings, "leader": leader.name, "behind": behind.name,
                           "keys": {}, "sessions": [], "nodes": {}}
