@@ -113,6 +113,11 @@ def test_mixed_hosts_below_the_floor_rise_where_an_upgraded_one_leads(shell, old
 
 
 def test_the_old_release_refuses_a_shared_log_after_idle_groups_raised_their_version(shell, old):
+    def data():
+        """Each opening of the shared log renews its marks and its roster, and the old release refuses after that."""
+        return {path: content for path, content in host.files().items()
+                if path.parent.name != "log" or not path.name.startswith(("mark.", "roster."))}
+
     hosts = start_hosts(shell, 3, "1-60", program=old)
     host = hosts[0]
     host.write("before", "1")
@@ -125,12 +130,12 @@ def test_the_old_release_refuses_a_shared_log_after_idle_groups_raised_their_ver
     host.write("after", "2")
     assert host.wait_read("after") == "2"
     assert host.process.stop() == 0
-    files = host.files()
+    files = data()
 
     refusal = shell.run(old, host.number, "--join", status=1, timeout_s=60)
 
     assert "version" in refusal or "newer release" in refusal
-    assert host.files() == files
+    assert data() == files
     host.start("sharded", "--join")
     wait_version(hosts, NEW_VERSION)
     assert (host.wait_read("before"), host.wait_read("after")) == ("1", "2")
