@@ -57,6 +57,24 @@ def test_a_new_id_replaces_one_of_three_hosts_at_its_address(shell):
     assert new.wait_read("color") == "blue"
 
 
+def test_the_groups_of_a_cluster_that_grows_from_one_host_get_three_voters(shell):
+    [first] = start_hosts(shell, 1, "46,50")
+    first.write("color", "blue")
+    for number in (2, 3):
+        host = Host(shell, number)
+        host.start("sharded", *addresses(*range(1, number + 1)), "--join")
+        first.raftctl("add-host", number, host.url)
+    first.raftctl("rebalance")
+    assert first.page("/raft/placement")["voters"] == [{"count": 3, "groups": "46,50"}]
+
+    wait_until(lambda: len(first.page("/raft/groups")["placementVoters"]) == 3, "the placement group has grown too")
+    first.raftctl("set-replicas", 50, 1)
+    wait_until(lambda: "only 1 voter, and survive no loss: 50."
+               in shell.attempt("raftctl", "--endpoints", first.url, "groups").stdout, "the choice stays, and is named")
+    first.process.crash()
+    assert host.wait_read("color") == "blue"
+
+
 def test_a_move_is_cancelled_and_a_group_gets_more_and_fewer_voters(shell):
     hosts = start_hosts(shell, 4, 46)
     hosts[0].write("color", "blue")

@@ -1,6 +1,7 @@
 // The inputs, the rounds and the operations of a Placer. placer_node.cpp has the rest of the class.
 #include "placement/placer.hpp"
 
+#include "base/index_bump.hpp"
 #include "base/overloaded.hpp"
 #include "core/members.hpp"
 #include "placement/map/map_codec.hpp"
@@ -348,9 +349,15 @@ void Placer::lead(const ClusterMap& map, const Status& own, Steps& steps) {
               fmt::format("host {} has been silent for `replace_after`, so its groups get new voters", id.value));
   }
   dead_ = hosts.dead;
-  std::vector<Command> planned = plan(map, hosts, own.configuration);
+  // The voters of the placement group remember the size of a small cluster, so they change after the groups. That
+  // survives any crash. After a recovery, they tell nothing.
+  const std::size_t hosts_before =
+      base::is_bumped(own.log_last.index) ? map.hosts.size() : own.configuration.voters.size();
+  std::vector<Command> planned = plan_growth(map, hosts_before);
+  const bool grows = !planned.empty();
+  if (!grows) planned = plan(map, hosts, own.configuration);
   std::move(planned.begin(), planned.end(), std::back_inserter(steps.commands));
-  if (auto goal = plan_own_members(map, hosts, own.configuration)) {
+  if (auto goal = plan_own_members(map, hosts, own.configuration); goal && !grows) {
     steps.changes.push_back({routing::kPlacementGroup, *std::move(goal), own.configuration_at});
   }
   // The planner gets no signal when the placement group has changed its members.

@@ -2,8 +2,13 @@
 #include "commands.hpp"
 #include "host_problems.hpp"
 #include "hosts.hpp"
+#include "output.hpp"
+#include "placement/map/room.hpp"
 #include "table.hpp"
 
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <array>
 
 namespace raftctl {
@@ -12,6 +17,20 @@ namespace {
 std::uint64_t groups_led_by(const HostView& host) {
   const json::Value* const roles = host.summary.find("roles");
   return roles == nullptr ? 0 : number_in(*roles, "leader");
+}
+
+/// The user may have chosen such a number, so the groups count as healthy.
+std::string remarks_on_few_voters(const Cluster& cluster, const Hosts& hosts) {
+  const json::Value placement = placement_of(cluster, hosts.present.front().url);
+  const std::size_t usual = std::min(libraft::placement::kDefaultReplicas, list_in(placement, "hosts").size());
+  std::string text;
+  for (const json::Value& alike : list_in(placement, "voters")) {
+    const std::uint64_t count = number_in(alike, "count");
+    if (count == 0 || count >= usual) continue;
+    text += fmt::format("These groups have only {}, and survive no loss: {}. See 'raftctl set-replicas'.\n",
+                        counted(count, "voter"), text_in(alike, "groups"));
+  }
+  return text;
 }
 
 void write_host(json::Writer& out, const HostView& host) {
@@ -52,7 +71,9 @@ Report show_groups(const Cluster& cluster, const Arguments& given) {
   write_unknown(out.end_array(), hosts);
   const std::string remarks = remarks_on_set_aside(hosts) + remarks_on_unknown(hosts);
   const std::string problems = remarks_on_strangers(hosts) + problems_of_hosts(cluster, hosts.present, given.limit);
-  return {table(rows) + "\n" + (problems.empty() ? "All groups are healthy.\n" : problems) + remarks,
+  return {table(rows) + "\n" +
+              (problems.empty() ? "All groups are healthy.\n" + remarks_on_few_voters(cluster, hosts) : problems) +
+              remarks,
           out.end_object().take().value_or("{}"), problems.empty() ? kDone : kNotDone};
 }
 

@@ -74,6 +74,7 @@ TEST_CASE_METHOD(Planned, "the map keeps only the ids of deleted groups, and nev
   Operation restore = Replace{{{{77}, {7}, {9}, {1}, 123}}};
   for (const Command& command : advance(restore, map).commands) apply(command);
   CHECK(map.find(GroupId{77})->state == GroupEntry::State::restoring);
+  CHECK(map.find(GroupId{77})->factor == 3);
 }
 
 TEST_CASE_METHOD(Planned, "between two sweeps, an agent looks only at groups that have changed or need a step") {

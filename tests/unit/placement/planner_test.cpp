@@ -229,6 +229,40 @@ TEST_CASE_METHOD(Planned, "an operation names the unreachable hosts that a group
   }
 }
 
+TEST_CASE_METHOD(Planned,
+                 "a group on all hosts of a small cluster grows with the hosts that have joined, up to three") {
+  const auto factors_after_growth = [this](std::size_t hosts_before) {
+    for (const Command& command : plan_growth(map, hosts_before)) apply(command);
+    CHECK(plan_growth(map, hosts_before).empty());
+    settle();
+    return map.groups.factors();
+  };
+  using Factors = std::map<std::uint64_t, std::uint64_t>;
+  add_host(1);
+  apply(WantGroup{{1}, 1});
+  apply(AddHost{{2}, "host:2"});
+  CHECK(factors_after_growth(1) == Factors{{1, 1}});
+  add_host(2);
+  CHECK(factors_after_growth(1) == Factors{{2, 1}});
+  apply(WantGroup{{2}, 1});  // fewer than the cluster could give
+  for (const std::uint64_t id : {3u, 4u}) add_host(id);
+  CHECK(factors_after_growth(2) == Factors{{1, 1}, {3, 1}});
+  CHECK(first().members.voters.size() == 3);
+
+  edit({2}, [](GroupEntry& group) { group.factor = 0; });
+  CHECK(factors_after_growth(4) == Factors{{3, 2}});
+}
+
+TEST_CASE_METHOD(Planned, "groups do not grow with their cluster beyond the room of its hosts") {
+  add_host(1);
+  for (const std::uint64_t id : {1u, 2u}) apply(WantGroup{{id}, 1});
+  add_host(2);
+  apply(JoinHost{{2}, {}, 1});
+  for (const Command& command : plan_growth(map, 1)) apply(command);
+  CHECK(map.groups.demand().replicas == 3);
+  CHECK(plan_growth(map, 1).empty());  // so that the planner goes on
+}
+
 TEST_CASE("the commands of the placement keep their encoding") {
   const Command command = MoveGroup{{300}, {5}, {{{1}, {2}}, {}}, {2}};
   const Bytes bytes = encode_commands({&command, 1});

@@ -56,6 +56,8 @@ class LIBRAFT_EXPORT GroupMap {
   [[nodiscard]] HostUse use_of(NodeId host) const;
   /// Of the groups that are not gone.
   [[nodiscard]] Demand demand() const;
+  /// Returns how many of those have each GroupEntry::factor.
+  [[nodiscard]] const std::map<std::uint64_t, std::uint64_t>& factors() const { return factors_; }
 
   void put(GroupId group, GroupEntry entry);
   void erase(GroupId group);
@@ -69,7 +71,7 @@ class LIBRAFT_EXPORT GroupMap {
   PersistentMap<GroupEntry> entries_;
   PersistentMap<std::monostate> unsettled_;
   std::map<NodeId, HostUse> uses_;
-  std::map<std::uint64_t, std::uint64_t> factors_;  // how many groups have each one
+  std::map<std::uint64_t, std::uint64_t> factors_;
 };
 
 }  // namespace libraft::placement

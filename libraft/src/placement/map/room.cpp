@@ -61,7 +61,8 @@ std::optional<Failure> refusal_of_drain(const ClusterMap& map, NodeId host) {
   const Demand demand = map.groups.demand();
   if (active_hosts_of(map) <= demand.factor_max) {
     return Failure{errc::invalid_argument,
-                   fmt::format("without host {}, too few would be left: the groups need {}. Add a host first",
+                   fmt::format("without host {}, too few would be left: the groups need {}. Add a host first, or "
+                               "give them fewer voters with `raftctl set-replicas`",
                                host.value, demand.factor_max)};
   }
   if (!is_needed(map, host)) return std::nullopt;

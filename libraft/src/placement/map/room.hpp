@@ -7,10 +7,14 @@
 
 #include <libraft/status.hpp>
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 
 namespace libraft::placement {
+
+/// The voters of a group for which the user has named no number, if the cluster has as many hosts.
+inline constexpr std::size_t kDefaultReplicas = 3;
 
 [[nodiscard]] std::uint64_t active_hosts_of(const ClusterMap& map);
 /// Returns true if some group needs a replica on the host.

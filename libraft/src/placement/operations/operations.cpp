@@ -2,6 +2,7 @@
 
 #include "base/peer_address.hpp"
 #include "base/printable.hpp"
+#include "base/to_size.hpp"
 #include "placement/group_list.hpp"
 #include "placement/map/room.hpp"
 #include "placement/operations/obstacles.hpp"
@@ -19,7 +20,6 @@ namespace {
 
 using State = GroupEntry::State;
 
-constexpr std::size_t kDefaultReplicas = 3;
 constexpr std::size_t kListedMovesMax = 8;
 
 template <class... Args>
@@ -285,14 +285,20 @@ class Advance {
   }
 
   Progress operator()(const AwaitVoters& await) const {
+    const auto counts = [&](const auto& each) {
+      const auto& [id, host] = each;
+      const bool is_well = host.has_joined && host.health == HostEntry::Health::well && host.condition.problem.empty();
+      return map_.is_active(id) && (is_well || !await.had_quorum);
+    };
+    const auto hosts = static_cast<std::uint64_t>(std::ranges::count_if(map_.hosts, counts));
     std::vector<GroupId> waiting;
-    std::copy_if(await.groups.begin(), await.groups.end(), std::back_inserter(waiting), [this](GroupId id) {
+    std::copy_if(await.groups.begin(), await.groups.end(), std::back_inserter(waiting), [&](GroupId id) {
       const GroupEntry* const group = map_.find(id);
       if (group == nullptr || group->is_gone()) return false;
       // Hosts are down after a disaster, so a group that was restored in place may get its voters much later.
-      if (group->state == State::running && !group->ancestors.empty()) return false;
+      if (group->state == State::running && !group->ancestors.empty() && !await.had_quorum) return false;
       return group->state != State::running || group->target ||
-             group->members.voters.size() < std::min<std::uint64_t>(group->factor, active_);
+             group->members.voters.size() < std::min(group->factor, hosts);
     });
     return {waiting.empty() ? "" : "replicating " + groups_text(waiting.size()) + obstacles_.of_groups(waiting)};
   }
@@ -316,6 +322,8 @@ class Advance {
       const HostEntry* const host = map_.find(command.host);
       if (host == nullptr || host->state == HostEntry::State::removed)
         return refuse("host {} is not in the placement. Add it first", command.host.value);
+      // The map forgets the number of a deleted group sooner or later.
+      if (group->state == State::deleted) command.factor = factor_of(base::to_size(command.factor));
       if (is_restore && command.factor > active_) return check_room(1, command.factor);
       progress.waits_for = fmt::format("replacing group {}", command.group.value);
       // The host deletes its replica of a deleted group first, so that its durable state is not in the way.

@@ -59,9 +59,10 @@ struct Reserve {
   NodeId host;
 };
 /// Waits until groups run with all their voters, or with one on each host. One that was restored in place only has to
-/// run.
+/// run, unless it had a quorum.
 struct AwaitVoters {
   std::vector<GroupId> groups;
+  bool had_quorum = false;  ///< only the hosts that are well count then
 };
 /// Ends when the map of this host has all that was committed before.
 struct Refresh {};

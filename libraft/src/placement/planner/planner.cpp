@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -360,6 +361,24 @@ class Planner {
 
 std::vector<Command> plan(const ClusterMap& map, const Liveness& hosts, const Configuration& own) {
   return Planner(map, hosts).run(own);
+}
+
+/// Release 0.13.0 has left a restored group without a number, if the map had forgotten its deletion.
+std::vector<Command> plan_growth(const ClusterMap& map, std::size_t hosts_before) {
+  const auto counts = [&map](const auto& each) { return map.is_active(each.first) && each.second.has_joined; };
+  const std::uint64_t wanted =
+      std::min(kDefaultReplicas, static_cast<std::size_t>(std::ranges::count_if(map.hosts, counts)));
+  std::set<std::uint64_t> too_low;
+  for (const auto& [factor, groups] : map.groups.factors()) {
+    const bool grows = factor < wanted && (factor == 0 || factor >= hosts_before);
+    if (grows && !refusal_of_growth(map, {0, wanted - factor, wanted})) too_low.insert(factor);
+  }
+  if (too_low.empty()) return {};
+  std::vector<Command> commands;
+  for (const auto& [id, group] : map.groups) {
+    if (!group.is_gone() && too_low.contains(group.factor)) commands.emplace_back(SetFactor{id, wanted});
+  }
+  return commands;
 }
 
 }  // namespace libraft::placement

@@ -42,6 +42,10 @@ struct Liveness {
 [[nodiscard]] LIBRAFT_EXPORT std::vector<Command> plan(const ClusterMap& map, const Liveness& hosts,
                                                        const Configuration& own);
 
+/// Returns the commands that let groups grow with their cluster, up to kDefaultReplicas. They concern each group that
+/// had a voter on all of the `hosts_before`, and each without a number of voters.
+[[nodiscard]] LIBRAFT_EXPORT std::vector<Command> plan_growth(const ClusterMap& map, std::size_t hosts_before);
+
 /// Returns the members to which the placement group should change, if any.
 [[nodiscard]] LIBRAFT_EXPORT std::optional<Membership> plan_own_members(const ClusterMap& map, const Liveness& hosts,
                                                                         const Configuration& own);
