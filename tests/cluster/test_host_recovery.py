@@ -172,3 +172,26 @@ def test_a_group_without_a_replica_returns_from_a_backup_while_the_others_keep_t
     lost.start("sharded", *addresses(1, 2, 3), "--join")
     assert lost.saved_values(lost.wait_set_aside(46)) == {"color": "saved"}
     assert lost.wait_read("color") == "later"
+
+
+def test_a_group_goes_back_only_to_a_sound_backup_and_its_later_writes_are_kept(shell):
+    first, second, _ = hosts = start_hosts(shell, 3, "46,50")
+    first.write("color", "saved")
+    raftctl(hosts, "backup", "all")
+    whole = (shell.cwd / "all").read_bytes()
+    assert "the data of group 50" in raftctl(hosts, "backup", "all", "--group", 46, status=1)
+    (shell.cwd / "cut").write_bytes(whole[:-1])
+    first.write("color", "later")
+
+    assert "--replace" in first.raftctl("restore", "all", "--groups", 46, status=1)
+    first.raftctl("restore", "all", "--replace", status=2)
+    first.raftctl("restore", "cut", "--groups", 46, "--replace", status=1)
+    assert second.read("color") == "later" and not first.set_aside(46)
+
+    for _ in range(2):  # the second time, the group has come from this file
+        first.raftctl("restore", "all", "--groups", 46, "--replace")
+        assert first.page("/raft/placement")["voters"] == [{"count": 3, "groups": "46,50"}]
+        assert [host.wait_read("color") for host in hosts] == ["saved"] * 3
+        first.write("color", "again")
+    kept = {host.saved_values(each).get("color") for host in hosts for each in host.set_aside(46)}
+    assert kept >= {"later", "again"}

@@ -64,6 +64,9 @@ def test_at_a_terminal_each_command_that_destroys_data_asks_first(shell):
     at_terminal(first, "delete-groups", 2, answer="Y\n")
     at_terminal(first, "delete-groups", 3, "--yes")
     assert "deletes 1 of the 2 copies" in at_terminal(first, "set-replicas", 4, 1, answer="n\n", status=1)
+    for words in (["restore", "file", "--groups", 46, "--replace"], ["forget-clients", "--group", 46],
+                  ["remove", 2, "--group", 46]):
+        assert "Nothing was changed." in at_terminal(first, *words, answer="n\n", status=1)
     first.raftctl("delete-groups", 4)
     assert first.page("/raft/placement")["running"] == "1,46"
 
@@ -112,6 +115,7 @@ def test_writes_that_a_recovery_has_left_behind_are_saved_restored_and_discarded
     assert second.saved_values(replica) == values
     assert "group 46" in shell.bash(
         f"raftctl --endpoints {second.url} save-set-aside 2 {replica['id']} - | raftctl verify-backup -")
+    assert "raftctl save-set-aside 2 all" in first.raftctl("remove-host", 2, status=1)
     first.raftctl("delete-groups", 46)
     first.raftctl("restore", f"h2-{replica['id']}", "--groups", 46)
     assert {key: third.wait_read(key) for key in values} == values

@@ -15,16 +15,19 @@ OF_A_GROUP = {
     "POST /raft/backup": ("", "consistency, group, cluster"),
     "POST /raft/backup/piece": ("", "id, offset, group, cluster"),
     "DELETE /raft/backup": ("", "id, group, cluster"),
-    **{f"POST /raft/{name}": ("", "group, cluster") for name in ("cancel", "snapshot", "verify", "forget-clients")},
+    **{f"POST /raft/{name}": ("", "group, cluster")
+       for name in ("cancel", "snapshot", "verify", "forget-clients", "accept-loss")},
 }
 OF_THE_PLACEMENT = {
     "create-groups": "groups, replicas", "delete-groups": "groups", "move": "groups, from, to",
     "add-host": "id, raftUrl", "remove-host": "id", "rebalance": "", "set-replicas": "groups, replicas",
-    "cancel-moves": "", "begin-maintenance": "id", "end-maintenance": "id", "restore": "file, replicas, groups",
+    "cancel-moves": "", "begin-maintenance": "id", "end-maintenance": "id",
+    "restore": "file, replicas, groups, replace",
     "recover": "groups", "plan-recovery": "groups, alive, timeoutMs", "give-way": "placement",
     "apply-recovery": "ok, answering, lost, recoveries, groups, alive, timeoutMs",
 }
 OF_A_HOST = {
+    "POST /raft/accept-loss": ("", "group"),
     "POST /raft/attributes": ("id, priority, metadata", "group"),
     "POST /raft/options": ("electionTimeoutMs, heartbeatIntervalMs", "group"),
     "POST /raft/set-aside/discard": ("", "replica, force"),

@@ -31,7 +31,7 @@ class HostCluster;
 /// The options of the calls of Placement.
 struct PlacementOptions {
   /// The number of voters of each group that the call creates or restores. Zero means 3, or all hosts if there are
-  /// fewer.
+  /// fewer. Such a group grows with the cluster; see Placement::add_host.
   std::size_t replicas = 0;
   /// After this time, the call ends with `errc::timeout`. The cluster goes on with what it has recorded.
   Duration timeout = std::chrono::minutes(10);
@@ -40,6 +40,9 @@ struct PlacementOptions {
   /// Makes `move_replica`, `remove_host`, `rebalance` or `set_replicas` begin nothing, and only wait for an operation
   /// that has begun. If that was cancelled meanwhile, the call returns `errc::cancelled`.
   bool only_waits = false;
+  /// Lets Placement::restore take `groups` back to the backup even if they have a quorum. **They then lack all later
+  /// writes,** which stay in replicas that are set aside.
+  bool replaces_groups = false;
 };
 
 /// The options of Placement::plan_recovery.
@@ -161,11 +164,13 @@ class LIBRAFT_EXPORT Placement {
   /// Adds a host, and waits until it answers. It gets new groups from then on, and others by rebalance(). For a known
   /// host, the call changes the address, and ends a removal that is under way.
   ///
+  /// In a cluster of fewer than three hosts, each group that has a voter on all of them gets one on the new host too.
+  ///
   /// It refuses if another host or a Stranger answers at the address. A new host that runs may have the address of a
   /// lost one.
   [[nodiscard]] std::error_code add_host(Peer host, PlacementOptions options = {}, std::string* reason = nullptr);
   /// Moves all replicas off a host, which may be down, and removes it for good. It refuses if too few hosts would
-  /// remain.
+  /// remain, or if the host runs and has set replicas of your groups aside. Save and discard those first.
   [[nodiscard]] std::error_code remove_host(NodeId host, PlacementOptions options = {}, std::string* reason = nullptr);
   /// Spreads the replicas, and then the leaders, evenly over the hosts that are up.
   [[nodiscard]] std::error_code rebalance(PlacementOptions options = {}, std::string* reason = nullptr);
@@ -186,7 +191,8 @@ class LIBRAFT_EXPORT Placement {
   ///
   /// The cluster must not have these groups, unless the call repeats one that has not succeeded. But a group that
   /// PlacementOptions::groups names may exist without a quorum, or may have been deleted. Its remaining replicas are
-  /// then set aside. The backup of a single group also replaces a group of which no answering host has any data.
+  /// then set aside. The backup of a single group also replaces a group of which no answering host has any data. For a
+  /// group with a quorum, see PlacementOptions::replaces_groups.
   ///
   /// Unlike the other operations, a restore pauses when the call ends. Repeat it on the same host.
   [[nodiscard]] std::error_code restore(File& backup, PlacementOptions options = {}, std::string* reason = nullptr);

@@ -32,12 +32,14 @@ struct Operation {
   std::vector<std::pair<const char*, std::string>> texts = {};
   std::uint64_t replicas = 0;
   bool is_long = false;  ///< it runs only during its request, which therefore has no timeout
+  bool replaces = false;
 
   [[nodiscard]] Answer send(const Cluster& cluster, const std::string& url, bool has_begun) const {
     json::Writer out;
     out.begin_object();
     for (const auto& [field, text] : texts) out.member(field, text);
     if (replicas != 0) out.member("replicas", replicas);
+    if (replaces) out.member("replace", true);
     const std::optional<std::string> body = out.end_object().take();
     if (!body) throw Failure(kUsage, "An argument is not valid UTF-8.");
     const std::string path = "/raft/placement/" + name;
@@ -164,8 +166,9 @@ Report delete_groups(const Cluster& cluster, const Arguments& given) {
   const std::vector<GroupId> doomed = typed_groups(given.groups);
   const std::string groups = group_list_text(doomed);
   const std::vector<HostView> hosts = hosts_of(cluster);
-  confirm(given, fmt::format("This deletes the data of {} on all hosts, for good: {}", counted(doomed.size(), "group"),
-                             spaced_list(doomed)));
+  confirm(given, fmt::format("This deletes the data of {} on all hosts, for good: {}\n"
+                             "To take groups back to a backup, use 'raftctl restore --replace' instead.",
+                             counted(doomed.size(), "group"), spaced_list(doomed)));
   carry_out(cluster, {"delete-groups", {{"groups", groups}}}, hosts);
   return success(fmt::format("The cluster no longer has any of the groups {}.", groups));
 }
@@ -234,6 +237,7 @@ Report end_maintenance(const Cluster& cluster, const Arguments& given) {
 Report restore(const Cluster& cluster, const Arguments& given) {
   if (given.file.empty()) throw Failure(kUsage, "The name of the file is empty.");
   const std::string groups = given.chosen_groups ? group_list_text(typed_groups(*given.chosen_groups)) : "";
+  if (given.replaces_groups && groups.empty()) throw Failure(kUsage, "--replace needs --groups.");
   const HostView host = hosts_of(cluster).front();
   std::error_code ignored;
   if (given.file == "-" || std::filesystem::is_fifo(given.file, ignored)) {
@@ -241,7 +245,13 @@ Report restore(const Cluster& cluster, const Arguments& given) {
                   fmt::format("Hosts read no pipe. Save the backup in a file on host {}, and name that.", host.id));
   }
   Operation operation{"restore", {{"file", std::filesystem::absolute(given.file).string()}}, given.replicas, true};
-  if (!groups.empty()) operation.texts.emplace_back("groups", groups);
+  operation.replaces = given.replaces_groups;
+  if (!groups.empty()) {
+    operation.texts.emplace_back("groups", groups);
+    confirm(given,
+            fmt::format("These groups will lack all writes since the backup, and their replicas are set aside: {}",
+                        spaced_list(typed_groups(groups))));
+  }
   auto done = std::async(std::launch::async, [&] { carry_out(cluster, operation, {host}); });
   std::string shown;
   while (groups.empty() && !libraft::platform::is_ready_within(done, kRestoreProgressInterval)) {

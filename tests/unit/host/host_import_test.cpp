@@ -33,6 +33,14 @@ TEST_CASE_METHOD(HostCluster, "hosts create groups from imported states, in a ne
   CHECK(restore({5}, {}) == errc::invalid_argument);
   CHECK(reason.starts_with("the cluster has a group 5 already"));
   CHECK(count_up(*running[3], 5) == "3");
+
+  CHECK(restore({5}, {.replaces_groups = true}) == errc::invalid_argument);
+  CHECK(restore({9}, {.groups = range(5, 5), .replaces_groups = true}) == errc::invalid_argument);
+  CHECK(reason == "the backup has no group 5");
+  REQUIRE_FALSE(restore({5}, {.groups = range(5, 5), .replaces_groups = true}));
+  CHECK(running[1]->placement().status().groups.front().voters.size() == 3);
+  CHECK(routed_count(*running[2], 5) == "8");
+  for (const Peer& peer : peers) CHECK(running[peer.id.value]->set_aside().size() == 1);
 }
 
 TEST_CASE_METHOD(HostCluster, "a group from a backup below the floor rises to the floor, also against a hold") {

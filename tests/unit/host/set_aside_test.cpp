@@ -140,6 +140,9 @@ TEST_CASE_METHOD(HostCluster, "the writes that a recovery has left out come back
   CHECK(host.summary().set_aside == 2);
   CHECK(lines->has("set the replica of group 1 aside as " + kept.id));
   write_backup(host.back_up_set_aside(kept.id).value(), folder / "saved");
+  std::string reason;
+  CHECK(host.placement().remove_host({2}, {}, &reason) == errc::invalid_argument);
+  CHECK(reason.starts_with("host 2 has set a replica of group 1 aside"));
   CHECK(host.discard_set_aside("../" + kept.id) == errc::invalid_argument);
   REQUIRE(!host.discard_set_aside(kept.id));
   CHECK(!std::filesystem::exists(folder / ("2/set_aside/" + kept.id)));

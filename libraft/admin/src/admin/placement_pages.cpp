@@ -239,7 +239,12 @@ std::error_code PlacementPages::end_maintenance(std::string_view body, Call& cal
 }
 
 std::error_code PlacementPages::restore(std::string_view body, Call& call) const {
-  call.asked.read_body(body, {"file", "replicas", "groups"});
+  call.asked.read_body(body, {"file", "replicas", "groups", "replace"});
+  if (call.asked.has("replace")) {
+    const bool* const replaces = call.asked.body().find("replace")->boolean();
+    if (replaces == nullptr) call.asked.refuse("bad_json", "The field replace must be true or false.");
+    call.options.replaces_groups = replaces != nullptr && *replaces;
+  }
   if (call.asked.has("groups")) call.options.groups = some_groups_in(call.asked);  // an empty list must not mean all
   const std::string path = call.asked.text("file", "bad_file");
   call.options.replicas = base::to_size(call.asked.number("replicas", "bad_replicas"));

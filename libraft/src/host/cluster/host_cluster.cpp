@@ -185,6 +185,43 @@ Task<Expected<>> HostCluster::add(Peer host, Duration timeout) {
   co_return done;
 }
 
+Task<Expected<>> HostCluster::remove(placement::Remove removal, Duration timeout) {
+  const TimePoint deadline = node::deadline_after(local_.process.now(), timeout);
+  const NodeId host = removal.host;
+  const placement::HostEntry entry = placer_->map().read([host](const placement::ClusterMap& map) {
+    return map.find(host) != nullptr ? *map.find(host) : placement::HostEntry();
+  });
+  const bool has_begun = removal.has_begun || entry.state != placement::HostEntry::State::active;
+  const bool is_silent = entry.health == placement::HostEntry::Health::silent;  // or it has only just returned
+  channel_->connect();
+  const routing::Hosts hosts = channel_->hosts();
+  const bool may_answer = host == local_.setup.id || (hosts.contains(host) && hosts.at(host));
+  std::optional<GroupId> next;  // the first group of the next part of its survey
+  if (may_answer && !has_begun && !local_.is_closed()) next.emplace();
+  while (next) {
+    Exchange exchange(*this);
+    exchange.send(host, host_rpc::SurveyWanted{exchange.id, *next, {}});
+    const Duration patience = 2 * placer_->timeout();  // the reads of a host take up to one timeout
+    const Duration left = time_left(deadline, local_.process.now());
+    const Answer answer = co_await exchange.answer.within(std::min(patience, is_silent ? left / 2 : left));
+    const auto* const shown = answer ? std::get_if<host_rpc::Survey>(&*answer) : nullptr;
+    if (shown == nullptr && left < patience && !is_silent && !local_.is_closed())
+      co_return failed(errc::timeout, fmt::format("waiting for host {} to show what it has set aside", host.value));
+    if (shown == nullptr) break;
+    for (const host_rpc::Surveyed& replica : shown->replicas) {
+      if (replica.group == routing::kPlacementGroup || replica.condition < host_rpc::Surveyed::Condition::set_aside)
+        continue;
+      co_return failed(errc::invalid_argument,
+                       fmt::format("host {0} has set a replica of group {1} aside, which may have the only copy of "
+                                   "writes. First run `raftctl save-set-aside {0} all FOLDER`, and `raftctl "
+                                   "discard-set-aside {0} all`",
+                                   host.value, replica.group.value));
+    }
+    next = shown->next != GroupId{} ? std::optional(shown->next) : std::nullopt;
+  }
+  co_return co_await run(removal, time_left(deadline, local_.process.now()));
+}
+
 void HostCluster::describe(HostSummary& summary) const {
   const bool has_placement = placer_->map().read([&summary](const placement::ClusterMap& map) {
     for (const auto& [id, host] : map.hosts) {
@@ -198,6 +235,7 @@ void HostCluster::describe(HostSummary& summary) const {
     summary.placement_voters = placement::replica_set_of(own->configuration.voters, {}).voters;
     if (placement::knows_leader(*own)) summary.placement_leader = own->leader;
     add_disagreements(*own, summary);
+    for (const NodeId voter : own->awaited_voters) ++summary.awaited_voters[voter];
   }
   summary.placement = channel_->founder();
   if (const std::vector<placement::Placer::Met> met = placer_->strangers(); !met.empty()) {

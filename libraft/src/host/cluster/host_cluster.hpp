@@ -75,6 +75,8 @@ class LIBRAFT_EXPORT HostCluster final : private routing::Channel::Listener, pri
   [[nodiscard]] Task<Expected<>> create(std::vector<GroupId> groups, PlacementOptions options);
   /// Runs placement::Add, unless another host or a stranger answers at that address.
   [[nodiscard]] Task<Expected<>> add(Peer host, Duration timeout);
+  /// Runs placement::Remove, unless the host shows replicas that are set aside. The cluster would stop listing them.
+  [[nodiscard]] Task<Expected<>> remove(placement::Remove removal, Duration timeout);
   void describe(HostSummary& summary) const;
   /// See GroupHost::set_aside.
   [[nodiscard]] std::vector<SetAsideReplica> set_aside() const;

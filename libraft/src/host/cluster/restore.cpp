@@ -22,9 +22,9 @@ using placement::GroupEntry;
 constexpr std::size_t kRestoreWaveMax = 64;
 /// How long a restore in place waits for silent hosts and unknown logs, in election timeouts of the placement.
 constexpr int kSilenceTimeouts = 15;
-constexpr std::string_view kRestoredAlready =
-    "It was restored from this file, and may have taken writes since. To go back to the backup, delete the group, and "
-    "then restore it by name.";
+constexpr std::string_view kRestoredAlready = "It was restored from this file, and may have taken writes since.";
+constexpr std::string_view kWayBack =
+    " To go back to the backup, name the group, and add `--replace` or `replaces_groups`.";
 
 GroupId group_of(const BackupPart& part) {
   return part.info.source.group;
@@ -44,6 +44,8 @@ class Restore {
         deadline_(node::deadline_after(local_.process.now(), options_.timeout)) {}
 
   Task<Expected<>> run() {
+    if (options_.replaces_groups && options_.groups.empty())
+      co_return failed(errc::invalid_argument, "name the groups that go back to the backup");
     Expected<> done = read_parts();
     const placement::Operation refresh = placement::Refresh();
     if (done) done = co_await cluster_.run(refresh, left());
@@ -51,6 +53,12 @@ class Restore {
     is_repeat_ = is_repeat();
     if (options_.groups.empty() && is_set_) {
       done = refuse_second_restore();
+    } else if (options_.replaces_groups) {
+      is_in_place_ = true;
+      // This reserves nothing. It refuses a host that could not go on, while the groups still run.
+      placement::Reserve nothing{{}, 0, local_.setup.id};
+      done = co_await cluster_.run(std::move(nothing), left());
+      if (done) done = co_await cluster_.run(replacement_of_all(), left());
     } else {
       done = co_await replace_lost_groups();
     }
@@ -64,7 +72,7 @@ class Restore {
     for (std::span<const BackupPart> parts = parts_; done && !parts.empty();) {
       const std::span<const BackupPart> wave = parts.first(std::min(parts.size(), wave_max));
       parts = parts.subspan(wave.size());
-      placement::AwaitVoters await;
+      placement::AwaitVoters await{{}, options_.replaces_groups};
       for (const BackupPart& part : wave) {
         if (done) done = co_await restore_part(part);
         await.groups.push_back(group_of(part));
@@ -123,7 +131,7 @@ class Restore {
     for (const BackupPart& part : parts_) {
       const GroupEntry* const entry = map->find(group_of(part));
       if (!is_repeat_ && entry != nullptr && !entry->is_gone() && entry->source == source_of(part))
-        return refusal_of(part, std::string(kRestoredAlready));
+        return refusal_of(part, fmt::format("{}{}", kRestoredAlready, kWayBack));
     }
     return {};
   }
@@ -159,21 +167,37 @@ class Restore {
       const GroupEntry* const entry = map->find(group_of(part));
       if (choice == found.choices.end()) {
         if (entry == nullptr || (is_repeat_ && entry->source == source_of(part))) continue;
-        if (entry->source == source_of(part)) co_return refusal_of(part, std::string(kRestoredAlready));
-        co_return refusal_of(
-            part, "It has a quorum. To go back to the backup, delete the group, and then restore it by name.");
+        const std::string_view why = entry->source == source_of(part) ? kRestoredAlready : "It has a quorum.";
+        co_return refusal_of(part, fmt::format("{}{}", why, kWayBack));
       }
       if (choice->kind == Choice::Kind::leader) co_return refusal_of(part, choice->reason);
       if (choice->kind != Choice::Kind::no_data && options_.groups.empty())
         co_return refusal_of(part, "It has a replica that may be newer. Recover it, or name it for the restore.");
-      const Incarnation founder = base::child_of(part.info.snapshot.configuration.value.founder, base::Descent::restore,
-                                                 {local_.process.draw()});
-      replace.groups.push_back(
-          {group_of(part), choice->replaces, founder, local_.setup.id, source_of(part), options_.replicas});
+      replace.groups.push_back(replacement_of(part, choice->replaces));
     }
     is_in_place_ = is_in_place_ || !replace.groups.empty();
     for (const placement::ReplaceGroup& each : replace.groups) cluster_.open_restores().begin(each.group, each.source);
     co_return co_await cluster_.run(std::move(replace), left());
+  }
+
+  /// Deletes nothing: each host sets its replica aside, as after a recovery.
+  [[nodiscard]] placement::Replace replacement_of_all() const {
+    const std::vector<GroupId> existing = existing_groups();
+    const std::shared_ptr<const placement::ClusterMap> map = cluster_.placer().map().copy();
+    placement::Replace replace;
+    for (const BackupPart& part : parts_) {
+      if (!std::ranges::binary_search(existing, group_of(part))) continue;
+      const GroupEntry& entry = *map->find(group_of(part));
+      const bool is_done = is_repeat_ && entry.state == GroupEntry::State::running && entry.source == source_of(part);
+      if (!is_done) replace.groups.push_back(replacement_of(part, entry.founder));
+    }
+    return replace;
+  }
+
+  [[nodiscard]] placement::ReplaceGroup replacement_of(const BackupPart& part, Incarnation replaced) const {
+    const Incarnation founder =
+        base::child_of(part.info.snapshot.configuration.value.founder, base::Descent::restore, {local_.process.draw()});
+    return {group_of(part), replaced, founder, local_.setup.id, source_of(part), options_.replicas};
   }
 
   [[nodiscard]] static std::unexpected<Failure> refusal_of(const BackupPart& part, const std::string& sentence) {

@@ -164,11 +164,11 @@ void Placement::begin_add_host(Peer host, PlacementOptions options, Completion d
 }
 
 std::error_code Placement::remove_host(NodeId host, PlacementOptions options, std::string* reason) {
-  return block_on(operation_task(cluster_, placement::Remove{host, options.only_waits}, options.timeout), reason);
+  return block_on(cluster_.remove({host, options.only_waits}, options.timeout), reason);
 }
 void Placement::begin_remove_host(NodeId host, PlacementOptions options, Completion done) {
-  spawn_call(process_of(cluster_).calls(),
-             operation_task(cluster_, placement::Remove{host, options.only_waits}, options.timeout), std::move(done));
+  spawn_call(process_of(cluster_).calls(), cluster_.remove({host, options.only_waits}, options.timeout),
+             std::move(done));
 }
 
 std::error_code Placement::rebalance(PlacementOptions options, std::string* reason) {
