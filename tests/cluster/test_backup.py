@@ -99,6 +99,46 @@ def test_a_restore_refuses_a_damaged_file_and_a_folder_with_data(cluster, kvserv
     cluster.check_keys(values)
 
 
+def test_a_backup_replaces_only_a_file_whose_data_it_continues(cluster, kvserver):
+    def check_kept(reason):
+        before = file.read_bytes()
+        done = back_up(kvserver, node, file)
+        assert done.returncode == 1 and reason in done.stderr and "--force" in done.stderr
+        assert file.read_bytes() == before and list(cluster.folder.glob("nightly*")) == [file]
+
+    node = cluster.start(1, env=QUICK)[0]
+    file, image = cluster.folder / "nightly", cluster.folder / "image"
+    file.write_text("a letter")
+    check_kept("no usable backup")
+    file.write_text("")
+    assert back_up(kvserver, node, file).returncode == 0
+    node.stop()
+    shutil.copytree(node.folder, image)
+    cluster.start_nodes([node])
+    cluster.write_keys("kept", 20)
+    assert back_up(kvserver, node, file).returncode == 0
+
+    for source, reason in ((image, "up to entry"), (None, "another history")):
+        node.stop()
+        node.wipe()
+        if source:
+            shutil.copytree(source, node.folder, dirs_exist_ok=True)
+        cluster.start_nodes([node])
+        check_kept(reason)
+    subprocess.run([kvserver.with_name("raftctl"), "--endpoints", node.raft_url, "backup", file, "--force"], check=True)
+    assert b"kept0" not in file.read_bytes()
+
+
+def test_a_node_that_has_met_no_stranger_gives_way_only_after_a_question(cluster):
+    node = cluster.start(1, env=QUICK)[0]
+    cluster.write_keys("kept", 1)
+    node.stop()
+    for answer, status in (("", 3), ("y\n", 3), ("give way\n", 0)):
+        done = node.run("--give-way", stdin=answer)
+        assert done.returncode == status and "no stranger has stopped this node" in done.stdout
+        assert (node.folder / "before-recovery").exists() == (status == 0)
+
+
 def test_the_pieces_of_a_backup_come_in_order_and_the_last_one_can_be_repeated(cluster):
     node = cluster.start(1, env=QUICK)[0]
     cluster.write_keys("kept", 3)

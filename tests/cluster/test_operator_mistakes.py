@@ -206,7 +206,7 @@ class Trial:
         return result == "healed"
 
     def keys_of_cluster(self):
-        self.hosts[0].raftctl("backup", "backup")
+        self.hosts[0].raftctl("backup", "backup", "--force")
         return set(values_in((self.shell.cwd / "backup").read_bytes()))
 
     def keys_set_aside(self, hosts, wanted):

@@ -170,6 +170,13 @@ BackupContents save_to_stream(BackupSource& source, const Arguments& given, std:
   return contents;
 }
 
+Failure kept_file(const Arguments& given, const std::string& reason) {
+  return {kNotDone,
+          fmt::format("{} stays as it is, and nothing was saved, because {}. Choose another name, or move that file "
+                      "away. --force replaces it.",
+                      shown_path(given.file), reason)};
+}
+
 void download_to(libraft::File& file, BackupSource& source, const std::string& path) {
   for (std::uint64_t offset = 0; !source.is_complete();) {
     try {
@@ -184,8 +191,29 @@ void download_to(libraft::File& file, BackupSource& source, const std::string& p
   }
 }
 
+/// Returns the backup that a new one would replace. An empty file has nothing to lose.
+BackupContents older_backup(const Arguments& given) {
+  std::error_code ignored;
+  if (given.is_forced || !fs::exists(given.file, ignored) || fs::is_empty(given.file, ignored)) return {};
+  const auto file = libraft::open_backup(given.file);
+  check(file.error(), given.file);
+  auto contents = libraft::hosting::verify_backups(**file);
+  if (!contents) throw kept_file(given, "it is no usable backup: " + contents.error().reason);
+  return *std::move(contents);
+}
+
+void require_successor(const BackupContents& newer, const BackupContents& older, const Arguments& given) {
+  if (const std::string lack = libraft::hosting::lack_of_backup(newer, older); !lack.empty())
+    throw kept_file(given, "unlike the new backup, it has " + lack);
+  // The indexes of a replica that is set aside jump when it is saved, so they prove nothing.
+  if (!given.set_aside.empty() && !older.parts.empty() &&
+      older.parts.front().info.source != newer.parts.front().info.source)
+    throw kept_file(given, "it is the backup of another replica");
+}
+
 /// An older backup with the same name stays until the new one is verified and durable.
 BackupContents save_to_file(BackupSource& source, const Arguments& given) {
+  const BackupContents older = older_backup(given);
   Download::defer_stop_signals();
   const auto files = libraft::posix_file_system();
   const std::string part = fmt::format("{}.{}.part", given.file, getpid());
@@ -198,6 +226,7 @@ BackupContents save_to_file(BackupSource& source, const Arguments& given) {
     download_to(**file, source, given.file);
     check((*file)->sync(), given.file);
     contents = verified(**file, source);
+    require_successor(contents, older, given);
     check(files->rename(part, given.file), given.file);
   } catch (const Failure&) {
     static_cast<void>(files->remove(part));

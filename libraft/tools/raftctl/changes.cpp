@@ -1,5 +1,6 @@
 // The commands that change the members: add, replace, remove and cancel.
 #include "commands.hpp"
+#include "output.hpp"
 #include "survey.hpp"
 
 #include <fmt/format.h>
@@ -13,6 +14,8 @@
 
 namespace raftctl {
 namespace {
+
+constexpr std::size_t kTolerantVotersMin = 3;
 
 std::vector<std::string> names_with_role(const Members& members, const std::string& role) {
   std::vector<std::string> names;
@@ -128,13 +131,19 @@ Report replace(const Cluster& cluster, const Arguments& given) {
 Report remove(const Cluster& cluster, const Arguments& given) {
   const Node contact = checked_survey(cluster, {given.node}).contact;
   require_member(contact.members, given.node);
+  const std::size_t voters = names_with_role(contact.members, "voter").size();
+  if (has_role(contact.members, given.node, "voter") && voters > 1 && voters <= kTolerantVotersMin) {
+    confirm(given, fmt::format(
+                       "This leaves {}, so the cluster survives no further loss. 'raftctl replace' keeps their number.",
+                       counted(voters - 1, "voter")));
+  }
   Change change;
   change.method = "DELETE";
   change.path = "/raft/members?id=" + percent_encoded(given.node);
   change.notice = contact.members.is_changing
                       ? "Waiting until an earlier change is complete too. 'raftctl explain' says what it waits for."
                       : "Waiting until the cluster has agreed.";
-  const Answer answer = cluster.change(change, contact);
+  const Answer answer = cluster.renewed().change(change, contact);  // the user may have thought for long
   const Members members = members_in(answer);
   require(find(members, given.node) == nullptr, answer);
   return {fmt::format("{} is no longer a member. {}\n", given.node, farewell(cluster, "it")) +

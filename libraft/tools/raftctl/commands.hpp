@@ -50,8 +50,9 @@ struct Arguments {
   std::string set_aside = {};                     ///< the ids of replicas that are set aside
   std::optional<std::string> placement = {};      ///< of another cluster
   bool is_dry_run = false;
-  bool is_confirmed = false;  ///< the command asks no question
-  bool is_forced = false;     ///< the command also destroys the last copy of a group
+  bool is_confirmed = false;     ///< the command asks no question
+  bool is_forced = false;        ///< the command also destroys what may be the last copy of data
+  bool replaces_groups = false;  ///< a restore also takes groups with a quorum back
 };
 
 /// The output of a command.
@@ -78,6 +79,7 @@ struct Report {
 [[nodiscard]] Report check_backup(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report verify(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report forget_clients(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report accept_loss(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report show_groups(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report wait_until_safe(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report show_placement(const Cluster& cluster, const Arguments& given);

@@ -52,6 +52,7 @@ constexpr std::chrono::seconds kWatchInterval{1};
 constexpr std::chrono::duration<double> kCompletionTimeout{1};
 /// The exit status of `__complete` that lets the shell offer files. No name in the output can imitate it.
 constexpr int kCompleteFiles = 4;
+constexpr char kReplacesAnyFile[] = "replace the file even if it has data that the new backup lacks";
 
 struct Settings {
   std::string endpoints = "localhost:9080,localhost:9081,localhost:9082,localhost:9083";
@@ -83,6 +84,7 @@ const std::map<std::string, Action> kActions{
     {"groups", raftctl::show_groups},
     {"cancel", raftctl::cancel},
     {"forget-clients", raftctl::forget_clients},
+    {"accept-loss", raftctl::accept_loss},
     {"set-member", raftctl::set_member},
     {"options", raftctl::show_options},
     {"set-options", raftctl::set_options},
@@ -150,6 +152,8 @@ void declare_placement(CommandLine& line, Arguments& given) {
   restore.argument("file", given.file, "the backup, on the machine of the first endpoint");
   restore.text("--groups", given.chosen_groups,
                "restore only these groups, also if they have no quorum or were deleted");
+  restore.flag("--replace", given.replaces_groups,
+               "take these groups back even if they run; later writes are set aside");
   restore.refuse("--group", "'restore' takes no --group. To restore only some groups, name them with --groups.");
   for (CommandLine* const command : {&create, &restore}) {
     command->whole_number("--replicas", given.replicas, "the voters of each group (default: 3)", 1);
@@ -174,10 +178,11 @@ void declare_placement(CommandLine& line, Arguments& given) {
   save.argument("replica", given.set_aside, "its id, or 'all' that may have writes which the cluster lacks");
   save.argument("file", given.file,
                 "the file or the pipe to write, or - for the standard output; with 'all', a folder");
+  save.flag("--force", given.is_forced, kReplacesAnyFile);
   discard.argument("host", given.node, "the id of the host");
   discard.argument("replicas", given.set_aside, "their ids, separated by commas, or 'all'");
   discard.flag("--force", given.is_forced, "also delete a replica that may be the last copy of its group");
-  for (CommandLine* const command : {&erase, &resize, &recover, &give_way, &discard}) {
+  for (CommandLine* const command : {&erase, &resize, &restore, &recover, &give_way, &discard}) {
     command->flag("-y,--yes", given.is_confirmed, "do not ask at a terminal");
   }
 }
@@ -227,7 +232,8 @@ void declare(CommandLine& line, Settings& settings) {
     command->choice("--role", given.role, {"voter", "learner"}, "what the node becomes (default: voter)");
     command->flag("--no-wait", given.waits_not, "do not wait until the new node has all data");
   }
-  line.command("remove", "Remove a member").argument("node", given.node, "the member to remove");
+  CommandLine remove = line.command("remove", "Remove a member");
+  remove.argument("node", given.node, "the member to remove");
   (void)line.command("cancel", "Cancel the change of members that is in progress, and keep all voters");
   line.command("transfer", "Make another node the leader")
       .text("node", given.node, "the new leader (default: the old leader chooses)");
@@ -240,11 +246,17 @@ void declare(CommandLine& line, Settings& settings) {
   backup.argument("file", given.file, "the file or the pipe to write, or - for the standard output");
   backup.text("node", given.node, "the node that makes the backup (default: the leader)");
   backup.flag("--local", given.is_local, "save what one node has applied, even without a quorum");
+  backup.flag("--force", given.is_forced, kReplacesAnyFile);
   line.command("verify-backup", "Compare a backup with its checksums; needs no cluster")
       .argument("file", given.file, "the file or the pipe to read, or - for the standard input");
   (void)line.command("wait", "Wait until all members have caught up, so that it is safe to stop one");
   (void)line.command("verify", "Compare the replicas of all members now");
-  (void)line.command("forget-clients", "Forget expired clients; their old requests can then run again");
+  CommandLine forget = line.command("forget-clients", "Forget expired clients; their old requests can then run again");
+  for (CommandLine* const command : {&remove, &forget}) {
+    command->flag("-y,--yes", given.is_confirmed, "do not ask at a terminal");
+  }
+  line.command("accept-loss", "Stop waiting for voters that are down after a torn write; this can lose writes")
+      .flag("-y,--yes", given.is_confirmed, "do not ask at a terminal");
   line.command("groups", "Show hosts of many groups, and their unhealthy groups")
       .whole_number("--limit", given.limit, "list at most N unhealthy groups of each host (default: 20)");
   declare_placement(line, given);

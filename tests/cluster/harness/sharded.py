@@ -75,6 +75,7 @@ class Host:
     def saved_values(self, replica: dict[str, Any]) -> dict[str, str]:
         """Saves a replica that is set aside in the file HOST-ID, and returns its content."""
         file = self.shell.cwd / f"{self.name}-{replica['id']}"
+        file.unlink(missing_ok=True)  # a new disk may repeat an id
         self.raftctl("save-set-aside", self.number, replica["id"], file)
         return values_in(file.read_bytes())
 

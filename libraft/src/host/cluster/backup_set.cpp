@@ -146,6 +146,26 @@ Expected<BackupContents> verify_backups(File& file) {
   return SetReader(file).run();
 }
 
+std::string lack_of_backup(const BackupContents& newer, const BackupContents& older) {
+  const auto group_of = [](const BackupPart& part) { return part.info.source.group; };
+  for (const BackupPart& part : older.parts) {
+    const GroupId group = group_of(part);
+    const std::string name = group == GroupId{} ? "a cluster" : fmt::format("group {}", group.value);
+    const auto successor = std::ranges::lower_bound(newer.parts, group, {}, group_of);
+    if (successor == newer.parts.end() || group_of(*successor) != group) return "the data of " + name;
+    const SnapshotMeta& before = part.info.snapshot;
+    const SnapshotMeta& after = successor->info.snapshot;
+    const Incarnation founder = before.configuration.value.founder;  // zero in the oldest formats
+    if (part.info.source.cluster != successor->info.source.cluster ||
+        (founder != Incarnation{} && founder != after.configuration.value.founder)) {
+      return fmt::format("the data of {} with another history", name);
+    }
+    if (after.last.index < before.last.index)
+      return fmt::format("{} up to entry {}, and not only {}", name, before.last.index.value, after.last.index.value);
+  }
+  return {};
+}
+
 std::unique_ptr<File> open_part(File& file, const BackupPart& part) {
   return std::make_unique<FileRange>(file, FileRange::Range{part.offset, part.info.size});
 }

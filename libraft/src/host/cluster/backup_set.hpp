@@ -32,6 +32,8 @@ struct BackupContents {
 
 /// Reads a file of either kind once, in order, and compares it with its checksums. See verify_backup().
 [[nodiscard]] LIBRAFT_EXPORT Expected<BackupContents> verify_backups(File& file);
+/// Returns what `older` has and `newer` lacks, such as "group 7". It is empty if `newer` continues each history of it.
+[[nodiscard]] LIBRAFT_EXPORT std::string lack_of_backup(const BackupContents& newer, const BackupContents& older);
 /// Returns one part as a file of its own. `file` must outlive it.
 [[nodiscard]] std::unique_ptr<File> open_part(File& file, const BackupPart& part);
 
