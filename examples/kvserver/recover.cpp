@@ -27,19 +27,23 @@ int print_next_steps(const Config& config, const std::string& result) {
   return 0;
 }
 
+bool is_typed(std::string_view word) {
+  fmt::print("Type '{}' to continue: ", word);
+  std::fflush(stdout);
+  std::string answer;
+  return std::getline(std::cin, answer) && answer == word;
+}
+
 bool is_confirmed(const libraft::Survivor& survivor) {
   fmt::print(
       "The log of this node ends with entry {} of term {}{}. The cluster had {} voter{}.\n"
       "This node becomes the only member of a new cluster. Writes that it has not received are lost.\n"
       "Continue only if the cluster cannot return, all nodes are stopped, and no other survivor has\n"
-      "a log with a later term, or with more entries of the same term.\n"
-      "Type 'recover' to continue: ",
+      "a log with a later term, or with more entries of the same term.\n",
       survivor.last.index.value, survivor.last.term.value,
       survivor.loss.last == libraft::LogId{} ? "" : ", as far as it is intact", survivor.voters,
       survivor.voters == 1 ? "" : "s");
-  std::fflush(stdout);
-  std::string answer;
-  return std::getline(std::cin, answer) && answer == "recover";
+  return is_typed("recover");
 }
 
 int recover(libraft::DataFolder& data, const Config& config) {
@@ -83,7 +87,12 @@ int change_cluster(Config config, char command, const std::string& backup) {
   if (!notice.empty()) fmt::print("Note: {}.\n", printable(notice));
   if (command == 'r' || command == 'b') return command == 'r' ? recover(data, config) : restore(data, config, backup);
   if (command == 'u') return data.resume() ? refuse(data.problem().sentence) : 0;
-  const auto kept = data.give_way();
+  auto kept = data.give_way();
+  if (kept.error() == libraft::errc::cancelled) {
+    fmt::print("{}\n", printable(data.problem().sentence));
+    if (!is_typed("give way")) return refuse("nothing was changed.");
+    kept = data.force_give_way();
+  }
   if (!kept) return refuse(data.problem().sentence);
   fmt::print("Done. The old data are in {}. Start this node.\n", printable(kept->string()));
   return 0;

@@ -154,7 +154,7 @@ def test_one_backup_that_is_restored_on_each_node_gives_one_cluster(cluster, she
     cluster.leader([first])
     for node in others:
         node.kill()
-        assert "Done" in node.run("--give-way").stdout
+        assert "Done" in node.run("--give-way", stdin="give way\n").stdout
         node.start()
         reply = first.admin("POST", "/raft/members", {"id": node.name, "raftUrl": node.raft_url})
         assert reply.status in (200, 202), reply

@@ -173,7 +173,7 @@ Result<BackupInfo> DataFolder::restore(const std::string& backup, ClusterId clus
   return *std::move(restored);
 }
 
-Result<std::filesystem::path> DataFolder::give_way() {
+Result<std::filesystem::path> DataFolder::force_give_way() {
   if (const std::error_code refused = close_with(Content::data)) return refused;
   Identity identity = state_->identity;
   identity.incarnation = {random_id()};

@@ -97,6 +97,16 @@ TEST_CASE_METHOD(FolderOfNode, "a data folder with a log refuses to be formatted
   CHECK(data.describe_state() == "term 1, log entries 1 to 1, no snapshot");
 }
 
+TEST_CASE_METHOD(FolderOfNode, "a node that no stranger has stopped gives way only by force") {
+  fill();
+  REQUIRE_FALSE(data.open());
+  CHECK(data.give_way().error() == errc::cancelled);
+  CHECK_THAT(data.problem().sentence, contains_text("no stranger has stopped this node"));
+  CHECK(data.force_give_way().value().filename() == "before-recovery");
+  REQUIRE_FALSE(data.open());
+  CHECK(data.is_empty());
+}
+
 TEST_CASE_METHOD(FolderOfNode, "a recovery renews the low bits of the cluster id, and keeps the old data") {
   fill();
   REQUIRE_FALSE(data.open());

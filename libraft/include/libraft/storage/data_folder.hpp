@@ -89,9 +89,13 @@ class LIBRAFT_EXPORT DataFolder {
   [[nodiscard]] Result<BackupInfo> restore(const std::string& backup, ClusterId cluster, const Peer& self);
   /// Sets the data of an open folder aside, so that the node joins the cluster that lists it. The node can never
   /// bootstrap a cluster with the new data. Returns the subfolder with the old data. Call open() again afterwards.
+  ///
+  /// Unless a stranger has stopped the node, it returns `errc::cancelled`, and the folder stays open and unchanged.
   [[nodiscard]] Result<std::filesystem::path> give_way();
-  /// Lets the node of an open folder serve again after a stranger has stopped it. It stops again if that stranger
-  /// still runs. Call open() again afterwards.
+  /// Does the same for any node. **If a majority of a sound cluster does this, that cluster needs a recovery.**
+  [[nodiscard]] Result<std::filesystem::path> force_give_way();
+  /// Lets the node of an open folder serve again after a stranger or `errc::diverged` has stopped it. It stops again if
+  /// that stranger still runs, or if it is outvoted anew. Call open() again afterwards.
   [[nodiscard]] std::error_code resume();
 
   /// Describes the last error of this object.
