@@ -82,7 +82,11 @@ if [ "$mode" = revoke ]; then
   exit 0
 fi
 
+for argument in "$@"; do
+  [[ ${argument%%=*} != @(ca|crl) ]] || die "'${argument%%=*}' would replace a file of the authority. Choose another name"
+done
 if [ ! -e "$folder/ca.key" ]; then
+  [ ! -e "$folder/ca.pem" ] || die "$folder/ca.pem has no ca.key beside it. Bring that key back, or use another folder"
   new_key "$folder/ca.key"
   quietly openssl req -x509 -new -key "$folder/ca.key" -days "$days" \
     -subj "/CN=libraft test authority $(openssl rand -hex 4)" -addext "keyUsage=critical,keyCertSign,cRLSign" -out "$folder/ca.pem"

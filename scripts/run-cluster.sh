@@ -86,7 +86,8 @@ no_node_runs ||
   die "this cluster already runs. Stop it with: scripts/run-cluster.sh --stop$again"
 refuse_taken_ports
 if [ "$fresh" = true ]; then
-  rm -rf "${folder:?}/data" "$folder/size" "$folder"/n?.log
+  # With a wrong --dir, a folder of that name may have the data of others.
+  rm -rf "${folder:?}"/data/n[1-9] "$folder/size" "$folder"/n?.log
 fi
 way_out="Use another --dir, or delete the data with --fresh."
 size=$(cat "$folder/size" 2>/dev/null || echo "$nodes")

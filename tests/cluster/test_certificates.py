@@ -104,6 +104,15 @@ def test_made_certificates_pass_a_strict_client(shell, mode):
     shell.run("openssl", "verify", "-x509_strict", "-CAfile", "made/ca.pem", "made/n1.pem")
 
 
+def test_making_certificates_never_replaces_the_authority(shell):
+    shell.script("make-certificates.sh", "made", "n1")
+    authority = (shell.cwd / "made/ca.pem").read_text()
+    assert "Choose another name" in shell.script("make-certificates.sh", "made", "ca", status=2)
+    (shell.cwd / "made/ca.key").unlink()
+    assert "Bring that key back" in shell.script("make-certificates.sh", "made", "n2", status=2)
+    assert (shell.cwd / "made/ca.pem").read_text() == authority
+
+
 def test_no_port_takes_a_renewed_certificate_that_peers_would_refuse(cluster, shell):
     site = Site(cluster, shell, 1)
     [node] = site.nodes

@@ -105,7 +105,10 @@ def test_a_detached_cluster_runs_until_stop_and_keeps_its_data_until_fresh(shell
     local.run("--detach")
     wait_until(lambda: fetch("GET", f"{local.url(1)}/get?key=name").status == 200, "the data are back")
     local.run("--stop")
+    foreign = local.folder / "data/of-another-program"
+    foreign.touch()
     local.run("--fresh", "--detach")
+    assert foreign.exists()
     assert fetch("GET", f"{local.url(1)}/get?key=name").status == 404
     local.run("--stop")
     for size in (1, 5):
