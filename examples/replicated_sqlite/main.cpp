@@ -42,7 +42,10 @@ struct CommandClock : sqlite3_vfs {
 };
 
 // Adds a row to a text. Ends the statement if the text becomes too long.
-int add_row(void* rows, int count, char** values, char**) {
+int add_row(void* rows, int count, char** values, char** names) {
+  // EXPLAIN shows the address of a virtual table, and the nodes must give the same reply.
+  const bool is_explain = count == 8 && std::string_view(names[1]) == "opcode" && values[5] != nullptr;
+  if (is_explain && std::string_view(values[5]).starts_with("vtab:")) values[5] = values[7] = nullptr;
   auto& text = *static_cast<std::string*>(rows);
   for (int i = 0; i < count; ++i) text += (i == 0 ? "" : "|") + std::string(values[i] == nullptr ? "" : values[i]);
   text += '\n';

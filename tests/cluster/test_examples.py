@@ -135,6 +135,8 @@ def test_the_database_refuses_unsafe_statements_and_survives_kills(shell):
     for table in ("dbstat", "sqlite_stmt", "pragma_database_list"):
         assert execute(f"SELECT * FROM {table}").status == 400
     assert execute("SELECT sum(value), upper('a'), date() = current_date FROM json_each('[1, 2]')").text == "3|A|1\n"
+    plan = execute("EXPLAIN SELECT * FROM json_each('[1]')").text
+    assert "VOpen" in plan and "vtab:" not in plan
     assert execute("CREATE TABLE a (x); ALTER TABLE a RENAME TO b; ALTER TABLE b ADD y; DROP TABLE b").status == 200
     assert execute("INSERT INTO t VALUES (1)").text.strip() == ""
 

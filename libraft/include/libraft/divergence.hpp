@@ -17,8 +17,8 @@ namespace libraft {
 /// Says what a node does about one kind of difference between replicas.
 enum class OnDivergence : std::uint8_t {
   ignore,  ///< it takes no part in this comparison
-  report,  ///< it logs the difference and shows it in `Status::divergences`
-  stop,    ///< it reports the difference, and fails with `errc::diverged` if a majority contradicts it
+  report,  ///< it logs the difference and shows it in `Status::divergences`, but goes on serving
+  stop,    ///< it also fails with `errc::diverged` if a majority contradicts it, and at each later start
 };
 
 /// A replica that differs from others at the same log index.

@@ -96,12 +96,11 @@ struct CoreOptions {
   std::uint64_t snapshot_bytes_per_second_max = 0;
 
   /// How long a node that found a torn write (LogLoss::is_suspected) withholds its vote for voters that are away. It
-  /// votes earlier once a leader has checked its log, or all other voters have shown theirs. `Duration::max()` means
-  /// forever.
+  /// votes earlier once a leader has checked its log, or all other voters have shown theirs. By default, it waits until
+  /// a person calls RaftNode::accept_loss. **With a finite time, a timer can give up an acknowledged write.**
   ///
-  /// The time runs only while a quorum answers, and never against a newer log of a voter that is present. With 30 s,
-  /// the last machines have time to start. If one never does, the others need no operator, and report a possible loss.
-  Duration torn_write_patience = std::chrono::seconds(30);
+  /// The time runs only while a quorum answers, and never against a newer log of a voter that is present.
+  Duration torn_write_patience = Duration::max();
   /// A leader steps down if its entries come no closer to a majority for this long, although enough other voters
   /// answer to elect a successor. It then does not campaign for the same time. `Duration::max()` disables this.
   ///
@@ -115,7 +114,7 @@ struct CoreOptions {
   /// away without needing one.
   std::uint64_t snapshot_bytes_per_trailing_entry = 0;
   /// The maximum size in bytes of the entries that stay in the log for a reader of the feed, although the newest
-  /// snapshot covers them. Zero disables this. See RaftNode::hold_log.
+  /// snapshot covers them. With zero, RaftNode::hold_log returns an error.
   ///
   /// Each entry counts with its charged_bytes(). Padding does not count, so the files can be larger.
   ///
@@ -212,9 +211,9 @@ struct NodeOptions {
   /// cluster makes none. Each costs a few KiB for each member, so a second is cheap. `Duration::max()` leaves only
   /// RaftNode::verify.
   Duration compare_interval = std::chrono::seconds(1);
-  /// What this node does if replies differ between members. The default keeps a service running whose replies differ on
-  /// purpose. Choose `stop` if yours depend on the commands alone.
-  OnDivergence on_different_replies = OnDivergence::report;
+  /// What this node does if replies differ between members. Choose `ignore` if yours differ on purpose, for example
+  /// because they name their node.
+  OnDivergence on_different_replies = OnDivergence::stop;
   /// What this node does if StateMachine::replica_digest() differs between members.
   OnDivergence on_different_states = OnDivergence::stop;
 
@@ -231,7 +230,8 @@ struct NodeOptions {
   std::optional<NodeId> preferred_leader = {};
 
   /// The leader stamps each command for AppliedCommand::time(), with a time that the wall clocks of a majority of the
-  /// voters confirm. Use the same value on all members; see Status::option_differences and docs/using/time.md.
+  /// voters confirm. Use the same value on all members; see Status::option_differences and docs/using/time.md. Without
+  /// it, a state machine that asks for the time fails its node.
   bool stamps_commands = false;
 };
 

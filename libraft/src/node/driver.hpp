@@ -61,6 +61,8 @@ class Driver final : private EventSink {
   void on_permits_changed();
   /// Call it when Environment::options have taken this change.
   void on_options_changed(const LiveOptions& change);
+  /// See RaftNode::accept_loss.
+  void accept_loss();
   void probe_snapshots() { notify(ProbeSnapshots{}); }
   void on_stop_begun() {
     is_stopping_ = true;
@@ -69,6 +71,7 @@ class Driver final : private EventSink {
   void on_time(TimePoint now);
   [[nodiscard]] TimePoint next_deadline() const;
 
+  [[nodiscard]] const protocol::Protocol& rules() const { return protocol_; }
   [[nodiscard]] const Core& core() const { return protocol_.core(); }
   [[nodiscard]] const CoreStatus& status() const { return protocol_.status(); }
   [[nodiscard]] std::size_t requests_waiting() const { return subsystems_.get<ClientSubsystem>().size(); }
@@ -136,6 +139,7 @@ class Driver final : private EventSink {
       subsystems_;
 
   std::vector<Notice> notices_;
+  bool is_loss_accepted_ = false;  // for the listener
   std::vector<protocol::Input> inputs_;
   TimePoint now_;  // inputs that wait together share one reading of the clock
   TimePoint ticked_at_ = TimePoint::min();

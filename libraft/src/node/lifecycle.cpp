@@ -66,6 +66,8 @@ std::unique_ptr<Recovery> Node::make_recovery() {
   plan.tombstone = provenance_.tombstone;
   plan.is_suspicion_refuted = repair_ && repair_->is_suspicion_refuted();
   plan.may_salvage = repairs_in_a_row_ < kRepairsInARowMax;
+  plan.stops_for_replies = options_.on_different_replies == OnDivergence::stop;
+  plan.stops_for_state = options_.on_different_states == OnDivergence::stop;
   plan.has_scrub = options_.scrub_bytes_per_second != 0;
   if (options_.sleep_interval != Duration::zero()) plan.lane = &runtime_;  // such nodes start in thousands
   plan.budget = budget_link_.get();
@@ -159,7 +161,9 @@ void Node::begin_to_run(const Recovered& recovered) {
   const CoreStatus& status = driver_->status();
   if (status.loss != LogLoss{}) {
     if (status.loss.last != LogId{} && !is_repaired) ++reporter_.metrics().damage_found;
-    reporter_.log(LogLevel::warning, "{}", abstention_of(status, driver_->core().configuration().value, identity_));
+    reporter_.log(
+        LogLevel::warning, "{}",
+        abstention_of(status, driver_->core().configuration().value, identity_, core::awaited_voters(driver_->core())));
   }
   // The transport starts last, because from then on this node answers others.
   if (!start_transport()) return;
@@ -194,12 +198,42 @@ void Node::on_not_recovered(Failure failure) {
 
 void Node::on_driver_failed(Failure failure) {
   const bool can_repair = failure.error == errc::corrupt_data && components_.storage->can_salvage();
-  if (!can_repair || state_ != NodeState::running) return fail(std::move(failure));
   try {
+    if (failure.error == errc::diverged && !failure_) return record_verdict(std::move(failure));
+    if (!can_repair || state_ != NodeState::running) return fail(std::move(failure));
     on_damage(failure);
   } catch (...) {
     fail(failure_by_exception());
   }
+}
+
+Node::Outvoted::Outvoted(Node& node, Failure cause)
+    : failure(std::move(cause)),
+      deadline(deadline_after(node.runtime_.now(), node.options_.disk_stall_max)),
+      write(node.runtime_, Lane::storage, [&node](const Failure& thrown) { node.fail_by_verdict(thrown.error); }) {}
+
+/// The closed driver begins no further write, so this memo is the last one. A stop drains the lane, and waits for it.
+void Node::record_verdict(Failure failure) {
+  protocol::Metadata metadata = driver_->rules().handshake().metadata();
+  metadata.outvoted = driver_->rules().comparison().verdict();
+  const Bytes memo(protocol::encode_metadata(metadata));
+  Storage& storage = *components_.storage;
+  verdict_ = std::make_unique<Outvoted>(*this, std::move(failure));
+  verdict_->write.add_write(
+      runtime_, [&storage, memo](WriteListener& listener) { return storage.begin_write_memo(memo.view(), listener); },
+      [&storage, memo] { return storage.write_memo(memo.view()); },
+      [this](std::error_code error) { fail_by_verdict(error); });
+  publish_leadership();
+  arm();
+}
+
+void Node::fail_by_verdict(std::error_code write_error) {
+  Failure failure = verdict_->failure;
+  if (write_error) {
+    failure.reason += fmt::format(". The storage could not record this ({}), so do not restart the node with its data",
+                                  write_error.message());
+  }
+  fail(std::move(failure));
 }
 
 /// The closed driver sends nothing more. The transport runs until stop(), because it may belong to a server that shows

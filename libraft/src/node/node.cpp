@@ -48,6 +48,7 @@ Node::Node(NodeOptions options, Components components, Runtime& runtime, Randomn
       inbox_({options_.inbox_messages_max, options_.inbox_bytes_max}, runtime, inbox_job_, components_.logger) {
   reduce_to(components_.transport->limits(), options_);
   if (options_.core.held_bytes_max != 0) machine_.store_apply_history();
+  if (options_.stamps_commands) machine_.expect_stamps();
   machine_.on_silent_callers([this](LogIndex upto) { release_replies(upto); });
   publish_life();
 }
@@ -150,6 +151,15 @@ FeedRequest Node::feed_request(LogIndex from, FeedOptions options, Completion<Co
 
 void Node::hold_log(LogIndex from) {
   inbox_.put(HoldRequest{from, {}});
+}
+
+void Node::accept_loss() {
+  inbox_.put(AcceptLossRequest{});
+}
+
+bool Node::can_hold_log() const {
+  const std::lock_guard lock(options_mutex_);
+  return options_.core.held_bytes_max != 0;
 }
 
 void Node::probe_snapshots() {
@@ -276,6 +286,7 @@ void Node::on_timer() noexcept {
     if (repair_) repair_->on_time(runtime_.now());
     if (recovery_) recovery_->on_time(runtime_.now());
     if (announcer_) send_announcements();
+    if (runtime_.now() >= verdict_deadline()) fail_by_verdict(errc::timeout);
     parked_.on_time(runtime_.now());
     if (!pauses_.empty()) end_pauses(runtime_.now());
   } catch (...) {
@@ -370,6 +381,12 @@ void Node::take(IncomingRequest&& incoming) {
   if (const auto* request = std::get_if<PlacementRequest>(&incoming.request)) return on_placement(*request);
   if (auto* request = std::get_if<OptionsRequest>(&incoming.request)) return on_set_options(std::move(*request));
   if (auto* request = std::get_if<PauseRequest>(&incoming.request)) return on_pause(std::move(*request));
+  if (std::holds_alternative<AcceptLossRequest>(incoming.request)) {
+    // Only these two hold it, so it ends before the node can find another torn write.
+    if (driver_) driver_->accept_loss();
+    if (repair_) repair_->accept_loss();
+    return;
+  }
   if (std::holds_alternative<SnapshotProbeRequest>(incoming.request)) {
     if (driver_) driver_->probe_snapshots();
     return;
@@ -379,7 +396,7 @@ void Node::take(IncomingRequest&& incoming) {
     return;
   }
   const std::error_code error = admits(incoming.source) ? incoming.refused : refusal();
-  if (!error && driver_) return driver_->take(std::move(incoming.request));
+  if (!error && driver_ && !verdict_) return driver_->take(std::move(incoming.request));
   if (std::holds_alternative<ProposeRequest>(incoming.request)) ++reporter_.metrics().proposals_refused;
   if (error) return end_with(incoming.request, error);
   parked_.take(std::move(incoming.request), runtime_.now(), options_.core.election_timeout);
@@ -434,10 +451,11 @@ void Node::on_settled() {
 }
 
 void Node::arm() {
-  const TimePoint deadline = std::min(
-      {driver_ ? driver_->next_deadline() : kNever, repair_ ? repair_->next_deadline() : kNever,
-       recovery_ ? recovery_->next_deadline() : kNever, announcer_ ? announcer_->next_at : kNever,
-       parked_.next_deadline(), pauses_.empty() ? kNever : pauses_.begin()->first, stop_deadline_, overdue_at_});
+  const TimePoint deadline =
+      std::min({driver_ ? driver_->next_deadline() : kNever, repair_ ? repair_->next_deadline() : kNever,
+                recovery_ ? recovery_->next_deadline() : kNever, announcer_ ? announcer_->next_at : kNever,
+                parked_.next_deadline(), pauses_.empty() ? kNever : pauses_.begin()->first, stop_deadline_, overdue_at_,
+                verdict_deadline()});
   // A timer that fires too early finds nothing due and is armed again. That is cheaper than moving it with each
   // heartbeat, except for a node that sleeps.
   const bool is_asleep = driver_ && core::is_quiescent(driver_->core());
@@ -452,7 +470,7 @@ void Node::publish_life() {
 }
 
 void Node::publish_leadership() {
-  const bool leads = driver_ && state_ == NodeState::running && core::is_settled_leader(driver_->core());
+  const bool leads = driver_ && !verdict_ && state_ == NodeState::running && core::is_settled_leader(driver_->core());
   const Term term = leads ? driver_->status().term : Term{};
   if (std::exchange(leadership_, term) != term && leadership_watcher_) leadership_watcher_(term);
 }

@@ -22,6 +22,7 @@
 #include "node/driver.hpp"
 #include "node/inbox.hpp"
 #include "node/inspection.hpp"
+#include "node/lanes/errands.hpp"
 #include "node/lanes/storage_lane.hpp"
 #include "node/own_versions.hpp"
 #include "node/recovery/recovery.hpp"
@@ -118,6 +119,8 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   /// Unlike read_commands(), also ends behind entries without a command. So a router can go on at another replica.
   void read_entries(LogIndex from, FeedOptions options, Completion<CommandBatch> done);
   void hold_log(LogIndex from);
+  [[nodiscard]] bool can_hold_log() const;
+  void accept_loss();
   void wait_applied(LogIndex index, Duration timeout, Completion<LogIndex> done);
   void wait_leader(Duration timeout, Completion<NodeId> done);
   /// Completes when another node is known to lead.
@@ -199,6 +202,15 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
  private:
   enum class Stopping { no, handing_over, draining, closing, closed };
 
+  /// The failure of a replica that the majority has contradicted. It shows once the storage has recorded it, because
+  /// the owner of a failed node may end the process at once.
+  struct Outvoted {
+    Outvoted(Node& node, Failure cause);
+    Failure failure;
+    TimePoint deadline;  ///< for the write
+    Errands write;
+  };
+
   /// A Job that calls a member function.
   template <void (Node::*kFunction)() noexcept>
   struct MemberJob final : Job {
@@ -269,6 +281,9 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void begin_to_run(const Recovered& recovered);
   [[nodiscard]] bool start_transport();
   void on_driver_failed(Failure failure) override;
+  void record_verdict(Failure failure);
+  void fail_by_verdict(std::error_code write_error);
+  [[nodiscard]] TimePoint verdict_deadline() const { return verdict_ && !failure_ ? verdict_->deadline : kNever; }
   void fail(Failure failure);
   void on_stop(StopRequest request);
   void begin_to_stop();
@@ -317,6 +332,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
 
   NodeState state_ = NodeState::created;
   std::optional<Failure> failure_;
+  std::unique_ptr<Outvoted> verdict_;  // if set, the driver is closed
   std::unique_ptr<Recovery> recovery_;
   std::unique_ptr<Driver> driver_;
   std::unique_ptr<RepairDriver> repair_;

@@ -41,6 +41,22 @@ void refuse(const Context& context, std::vector<VerifyWanted>& requests, TimePoi
 
 }  // namespace
 
+Failure failure_of_outvoted(const Divergence& divergence, GroupId group) {
+  const char* const step =
+      group == GroupId{}
+          ? "move the data of this node aside, with those of its state machine, and start it with the setting that the "
+            "cluster exists (NodeOptions::cluster_exists)"
+          : "move the replica to another host, or call GroupHost::remove on this host, move the files of its state "
+            "machine aside, and call GroupHost::create";
+  const char* const exception =
+      divergence.is_of_state ? ""
+                             : ". If the replies differ on purpose, set NodeOptions::on_different_replies to `ignore`";
+  return {errc::diverged,
+          fmt::format("this node has diverged: {}. A restart is no repair. Find the cause in the state machine, and "
+                      "check that the other members have a leader. Then {}{}",
+                      to_string(divergence), step, exception)};
+}
+
 void Comparison::on_rpc(const Context& context, const rpc::Rpc& rpc) {
   if (const auto* wanted = std::get_if<rpc::CheckpointWanted>(&rpc.body)) serve(context, rpc.route, *wanted);
   if (const auto* offer = std::get_if<rpc::CheckpointOffer>(&rpc.body)) on_offer(context, rpc.route, *offer);
@@ -206,7 +222,7 @@ void Comparison::take(const Context& context, CheckpointTaken&& taken) {
   if (poll_) on_time(context);
 }
 
-void Comparison::act_on(const Context& context, const std::vector<Finding>& before) const {
+void Comparison::act_on(const Context& context, const std::vector<Finding>& before) {
   const NodeOptions& options = context.options;
   if (findings_.all().empty() && !before.empty()) context.out.log(LogLevel::info, "the replicas no longer differ");
   const Divergence* fatal = nullptr;
@@ -222,12 +238,8 @@ void Comparison::act_on(const Context& context, const std::vector<Finding>& befo
   }
   if (fatal == nullptr) return;
   context.out.mark(Mark::replica_outvoted);
-  context.out.actions.emplace_back(
-      Failure{errc::diverged,
-              fmt::format("this node has diverged: {}. Find the cause in the state machine. Then move the data of this "
-                          "node aside, and start it with the setting that the cluster exists "
-                          "(NodeOptions::cluster_exists)",
-                          to_string(*fatal))});
+  verdict_ = *fatal;
+  context.out.actions.emplace_back(failure_of_outvoted(*fatal, context.self.group));
 }
 
 }  // namespace libraft::protocol

@@ -9,6 +9,8 @@
 #include "protocol/findings.hpp"
 #include "protocol/input.hpp"
 
+#include <libraft/export.hpp>
+
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -17,6 +19,9 @@
 #include <vector>
 
 namespace libraft::protocol {
+
+/// Returns the failure of a replica of `group` that the majority has contradicted, with the steps for its operator.
+[[nodiscard]] LIBRAFT_EXPORT Failure failure_of_outvoted(const Divergence& divergence, GroupId group);
 
 /// Invariant: `poll_` exists only while this node leads in the term of `round_`. Each VerifyWanted gets one Verified.
 class Comparison {
@@ -38,6 +43,8 @@ class Comparison {
   [[nodiscard]] bool is_due_early(const Context& context) const;
 
   [[nodiscard]] std::vector<Divergence> divergences() const { return findings_.divergences(); }
+  /// The finding for which this node has asked to fail, if any.
+  [[nodiscard]] const std::optional<Divergence>& verdict() const { return verdict_; }
 
  private:
   /// A round on the leader.
@@ -64,13 +71,14 @@ class Comparison {
   void abandon_poll(const Context& context);
   void serve(const Context& context, const Routing& route, const rpc::CheckpointWanted& wanted);
   void enter(const Context& context, const rpc::RoundId& round, LogIndex at);
-  void act_on(const Context& context, const std::vector<Finding>& before) const;
+  void act_on(const Context& context, const std::vector<Finding>& before);
 
   std::uint64_t origin_;
   std::size_t rpc_bytes_max_;
   std::uint64_t restores_ = 0;
 
   Findings findings_;
+  std::optional<Divergence> verdict_;
   rpc::RoundId round_;          // the newest one that this node knows
   rpc::CheckpointOffer offer_;  // its own part in that round
 

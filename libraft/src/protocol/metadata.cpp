@@ -18,6 +18,11 @@ void first_fields(auto& io, auto& metadata) {
   codec::start_fields(io, metadata);
 }
 
+void divergence_fields(auto& io, auto& divergence) {
+  io.varint(divergence.node.value, divergence.first.value, divergence.last.value);
+  io.boolean(divergence.is_of_state, divergence.is_outvoted);
+}
+
 }  // namespace
 
 bool is_rolled_back(std::span<const rpc::Start> starts, const rpc::Start& seen) {
@@ -64,10 +69,18 @@ std::string encode_metadata(const Metadata& metadata) {
   if (members.size() > Metadata::kMembersBytesMax) members.clear();
   out.text(members);
   if (!members.empty()) io.varint(metadata.members.at.index.value, metadata.members.at.term.value);
-  if (metadata.suspects_loss || metadata.plain_snapshot != 0) out.boolean(metadata.suspects_loss);
-  if (metadata.plain_snapshot == 0) return bytes;
-  out.boolean(true);
-  out.fixed(metadata.plain_snapshot);
+  const bool has_commit = metadata.commit != LogId{};
+  const bool has_digest = metadata.plain_snapshot != 0;
+  const bool has_tail = has_commit || metadata.outvoted;
+  if (metadata.suspects_loss || has_digest || has_tail) out.boolean(metadata.suspects_loss);
+  if (has_digest || has_tail) out.boolean(has_digest);
+  if (has_digest) out.fixed(metadata.plain_snapshot);
+  if (has_tail) out.boolean(has_commit);
+  if (has_commit) io.varint(metadata.commit.index.value, metadata.commit.term.value);
+  if (metadata.outvoted) {
+    out.boolean(true);
+    divergence_fields(io, *metadata.outvoted);
+  }
   return bytes;
 }
 
@@ -90,6 +103,9 @@ Result<Metadata> decode_metadata(std::string_view bytes) {
   metadata.suspects_loss = in.at() < input.size() && in.byte("the possible log loss") == 1;
   if (in.at() < input.size() && in.byte("the plain snapshot") == 1)
     metadata.plain_snapshot = in.fixed("the plain snapshot");
+  if (in.at() < input.size() && in.byte("the committed entry") == 1)
+    io.varint(metadata.commit.index.value, metadata.commit.term.value);
+  if (in.at() < input.size() && in.byte("the divergence") == 1) divergence_fields(io, metadata.outvoted.emplace());
   // A later release may append fields, and a node can return from it while the cluster version is held.
   if (in.failed()) return in.error();
   return metadata;

@@ -5,11 +5,13 @@
 #include "codec/rpc.hpp"
 
 #include <libraft/configuration.hpp>
+#include <libraft/divergence.hpp>
 #include <libraft/export.hpp>
 #include <libraft/result.hpp>
 #include <libraft/types.hpp>
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -36,6 +38,10 @@ struct Metadata {
   bool suspects_loss = false;
   /// The first half of the digest of a snapshot with a state and no sessions, or zero. A lazy start skips that one.
   std::uint64_t plain_snapshot = 0;
+  /// The finding that has stopped this replica, until a person decides.
+  std::optional<Divergence> outvoted = {};
+  /// The last committed entry when the log was last idle, or zero; see core::Policy::stored_commit.
+  LogId commit = {};
 
   void add_start(std::uint64_t nonce);
   /// Remembers the latest of the starts of a peer, unless they lack the one seen before. Returns true for a change.

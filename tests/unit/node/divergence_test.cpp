@@ -1,8 +1,10 @@
 // Comparisons of replicas on whole nodes, and the history of replies on which they rest.
 #include "filtered_transport.hpp"
+#include "node/recovery/resumption.hpp"
 #include "node_world.hpp"
 #include "protocol/findings.hpp"
 #include "protocol/reply_history.hpp"
+#include "storage/forwarding_storage.hpp"
 #include "support/catch.hpp"
 
 #include <libraft/error.hpp>
@@ -11,10 +13,6 @@ namespace libraft::test {
 namespace {
 
 using Divergences = std::vector<Divergence>;
-
-void stop_for_replies(NodeOptions& options) {
-  options.on_different_replies = OnDivergence::stop;
-}
 
 struct ComparedWorld : NodeWorld {
   using NodeWorld::NodeWorld;
@@ -47,6 +45,14 @@ struct ComparedWorld : NodeWorld {
       if ((*this)[id].node && (*this)[id].status().failure) ids += std::to_string(id);
     }
     return ids;
+  }
+};
+
+/// Its memo takes no divergence.
+struct ForgetfulStorage final : storage::TransparentStorage {
+  using TransparentStorage::TransparentStorage;
+  std::error_code write_memo(std::string_view memo) override {
+    return protocol::decode_metadata(memo).value().outvoted ? errc::no_space : TransparentStorage::write_memo(memo);
   }
 };
 
@@ -90,7 +96,7 @@ TEST_CASE("histories of replies agree wherever they begin, and locate a differen
 
 TEST_CASE("the node whose reply differs from that of the majority stops, and names the entry") {
   const std::uint64_t odd = GENERATE(1u, 3u);
-  ComparedWorld world(3, stop_for_replies);
+  ComparedWorld world(3);
   world.begin();
   world[odd].machine->misread = "b";
   world.write("a");
@@ -119,10 +125,10 @@ TEST_CASE("the node whose reply differs from that of the majority stops, and nam
   for (const std::uint64_t id : {1u, 2u, 3u}) CHECK(world[id].status().divergences.empty());
 }
 
-TEST_CASE("by default, replies that differ are reported once and stop no node") {
+TEST_CASE("replies that differ on purpose are reported once or not at all, and stop no node") {
   const bool ignores = GENERATE(false, true);
   ComparedWorld world(3);
-  if (ignores) world[3].options.on_different_replies = OnDivergence::ignore;
+  world[3].options.on_different_replies = ignores ? OnDivergence::ignore : OnDivergence::report;
   world.begin();
   world.offer_digests(3);
   world[3].machine->misread = "b";
@@ -151,7 +157,7 @@ TEST_CASE("a node whose digest differs stops by default, and names the entries s
 }
 
 TEST_CASE("without a majority, all nodes report the difference and none stops") {
-  ComparedWorld world(3, stop_for_replies);
+  ComparedWorld world(3);
   world.begin();
   for (const std::uint64_t id : {1u, 2u, 3u}) world[id].machine->digest_offset = id;
   const LogIndex at = world.write("a");
@@ -162,7 +168,7 @@ TEST_CASE("without a majority, all nodes report the difference and none stops") 
 }
 
 TEST_CASE("nodes that each err at another entry do not all stop") {
-  ComparedWorld world(3, stop_for_replies);
+  ComparedWorld world(3);
   world.begin();
   for (const std::uint64_t id : {1u, 2u, 3u}) world[id].machine->misread = std::to_string(id);
   const LogIndex first = world.write("3");
@@ -197,7 +203,7 @@ TEST_CASE("a node with a new disk outvotes nobody until it is a voter again") {
 }
 
 TEST_CASE("a node that has missed its verdict gets it later, even if the cluster is idle") {
-  ComparedWorld world(3, stop_for_replies);
+  ComparedWorld world(3);
   bool is_cut_off = true;
   const auto passes = [&](const Message& message) {
     return message.route.to != NodeId{3} || !is_cut_off || world[1].logger->count("has diverged") == 0;
@@ -215,7 +221,7 @@ TEST_CASE("a node that has missed its verdict gets it later, even if the cluster
 }
 
 TEST_CASE("a node that replays its log with other replies is caught, even if the cluster is idle") {
-  ComparedWorld world(3, stop_for_replies);
+  ComparedWorld world(3);
   world.begin();
   world.write("a");
   world.pass(5s);
@@ -226,21 +232,78 @@ TEST_CASE("a node that replays its log with other replies is caught, even if the
   CHECK(world.failed() == "3");
 }
 
-TEST_CASE("a verdict does not stop the replica that a node has rebuilt since") {
-  ComparedWorld world(3, stop_for_replies);
+TEST_CASE("an outvoted replica does not start until a person decides, and its verdict then stops it no more") {
+  const bool is_of_state = GENERATE(false, true);
+  const bool resumes = GENERATE(false, true);
+  ComparedWorld world(3);
+  Member& odd = world[GENERATE(1u, 3u)];
+  world.begin();
+  world.offer_digests(3);
+  if (is_of_state) odd.machine->digest_offset = 1;
+  if (!is_of_state) odd.machine->misread = "a";
+  world.write("a");
+  REQUIRE(world.run_until([&] { return !world.failed().empty(); }));
+  const std::string reason = odd.status().failure.value_or(Failure{}).reason;
+  for (int restart = 0; restart < 2; ++restart) {
+    odd.crash();
+    // The option for the other kind of difference decides nothing.
+    (is_of_state ? odd.options.on_different_replies : odd.options.on_different_states) = OnDivergence::report;
+    world.create_and_start(odd);
+    const auto read = odd.query("", Consistency::local);
+    world.pass(5s);
+    CHECK(read->error);
+    CHECK(odd.status().failure.value_or(Failure{}).error == errc::diverged);
+    CHECK(odd.status().failure.value_or(Failure{}).reason == reason);
+  }
+
+  odd.crash();
+  if (resumes) {
+    const auto stored = memory_storage(odd.disk);
+    const std::string memo = stored->open().value().value_or(RecoveredState{}).memo;
+    REQUIRE_FALSE(stored->write_memo(node::memo_for_resumption(memo).value_or(memo)));
+    stored->close();
+  } else {
+    (is_of_state ? odd.options.on_different_states : odd.options.on_different_replies) = OnDivergence::report;
+  }
+  world.create_and_start(odd);
+  world.pass(5s);
+  CHECK(world.failed().empty());
+  CHECK(world.elect().status().divergences.empty());
+}
+
+TEST_CASE("an outvoted replica serves nothing while it records its verdict, and fails only afterwards") {
+  const bool hangs = GENERATE(false, true);
+  ComparedWorld world(3);
+  world.begin();
+  world[3].machine->misread = "a";
+  world.write("a");
+  REQUIRE(world.run_until([&] { return world[3].status().applied == world[1].status().commit; }));
+  world[3].runtime->block(Lane::storage, true);
+  REQUIRE(world.run_until([&] { return !world[3].status().divergences.empty(); }));
+  const auto read = world[3].query("", Consistency::local);
+  world.pass(1s);
+  CHECK(world.failed().empty());
+  CHECK_FALSE(read->is_done());
+  world[3].runtime->block(Lane::storage, hangs);
+  world.pass(10s);
+  CHECK(read->error);
+  const Failure failure = world[3].status().failure.value_or(Failure{});
+  CHECK(failure.error == errc::diverged);
+  CHECK(failure.reason.contains("could not record") == hangs);
+}
+
+TEST_CASE("an outvoted replica warns of a restart if its storage cannot record the verdict") {
+  ComparedWorld world(3);
+  world[3].wrap_storage = [](auto stored) { return std::make_unique<ForgetfulStorage>(std::move(stored)); };
   world.begin();
   world[3].machine->misread = "a";
   world.write("a");
   REQUIRE(world.run_until([&] { return world.failed() == "3"; }));
-  world[3].crash();
-  world.create_and_start(world[3]);
-  world.pass(5s);
-  CHECK(world.failed().empty());
-  CHECK(world[1].status().divergences.empty());
+  CHECK_THAT(world[3].status().failure.value_or(Failure{}).reason, contains_text("do not restart the node"));
 }
 
 TEST_CASE("repeats of submitted commands, snapshots and other versions of a digest are no divergence") {
-  ComparedWorld world(3, stop_for_replies);
+  ComparedWorld world(3);
   world[2].options.session_replies_bytes_max = 0;
   world[3].options.state_machine_version = 1;
   world.begin();
@@ -269,7 +332,7 @@ TEST_CASE("repeats of submitted commands, snapshots and other versions of a dige
 }
 
 TEST_CASE("members are compared at the same entry under load, although notes get lost") {
-  ComparedWorld world(3, stop_for_replies);
+  ComparedWorld world(3);
   int offers = 0;
   filter(world[3],
          [&](const Message& message) { return !carries<rpc::CheckpointOffer>(message) || ++offers % 3 == 0; });

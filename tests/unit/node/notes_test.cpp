@@ -58,6 +58,15 @@ TEST_CASE("a memo survives its encoding, and stays within the bound of Storage::
   CHECK(decode_metadata("\x05" + bytes.substr(1)).error() == errc::unsupported_version);
   memo.plain_snapshot = 7;
   CHECK(decode_metadata(encode_metadata(memo) + "later fields").value() == memo);
+  memo.commit = {{300}, {7}};
+  for (const std::uint64_t digest : {0u, 5u}) {
+    memo.plain_snapshot = digest;
+    CHECK(decode_metadata(encode_metadata(memo) + "later fields").value() == memo);
+  }
+  memo.outvoted = Divergence{{3}, {5}, {9}, true, true};
+  CHECK(decode_metadata(encode_metadata(memo) + "later fields").value() == memo);
+  memo.plain_snapshot = 0;
+  CHECK(decode_metadata(encode_metadata(memo) + "later fields").value() == memo);
 }
 
 TEST_CASE("the starts of an old copy do not replace the start that shows it") {

@@ -242,7 +242,7 @@ TEST_CASE("a leader names each option in which a follower differs, until that fo
   other.core.command_bytes_max = 1000;
   other.core.election_timeout = 2s;
   other.sessions_max = 10;
-  other.on_different_replies = OnDivergence::stop;
+  other.on_different_replies = OnDivergence::report;
   other.on_different_states = OnDivergence::ignore;
   other.sleep_interval = 5s;
   other.preferred_leader = NodeId{1};
@@ -255,7 +255,7 @@ TEST_CASE("a leader names each option in which a follower differs, until that fo
                                       {{3}, "check_quorum", "false", "true"},
                                       {{3}, "command_bytes_max", "1000", "1048576"},
                                       {{3}, "sessions_max", "10", "65536"},
-                                      {{3}, "on_different_replies", "stop", "report"},
+                                      {{3}, "on_different_replies", "report", "stop"},
                                       {{3}, "on_different_states", "ignore", "stop"},
                                       {{3}, "sleep_interval", "5000 ms", "0 ms"},
                                       {{3}, "preferred_leader", "1", "none"}});

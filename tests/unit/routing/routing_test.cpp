@@ -92,9 +92,9 @@ TEST_CASE_METHOD(HostCluster, "a paused reader of the feed misses nothing while 
   GroupHost& reader = *running[to.id().value % 3 + 1];
   const LogIndex held = next(reader.submit({1}, Bytes("0")).value().index);
   REQUIRE(!reader.placement().create_groups({{1}}));  // so that this host has joined the placement
-  reader.hold_log({1}, held);
+  REQUIRE(!reader.hold_log({1}, held));
   REQUIRE(comes_true([&] { return from.placement().status().groups.at(0).held_from == held; }));
-  from.group({1})->hold_log(held);  // its host does so in its next round
+  REQUIRE(!from.group({1})->hold_log(held));  // its host does so in its next round
   for (const char* const command : {"1", "2"}) REQUIRE(reader.submit({1}, Bytes(command)));
   REQUIRE(from.group({1})->snapshot(std::chrono::seconds(60)));
   REQUIRE(!reader.placement().move_replica({{1}, from.id(), to.id()}));
@@ -108,10 +108,68 @@ TEST_CASE_METHOD(HostCluster, "a paused reader of the feed misses nothing while 
     for (const CommittedCommand& each : batch.commands) text += each.command.view();
   } while (!batch.commands.empty());
   CHECK(text == "123");
-  reader.hold_log({1}, batch.next);
+  REQUIRE(!reader.hold_log({1}, batch.next));
   CHECK(comes_true([&from] { return !from.group({1}); }));
   CHECK(reader.read_commands({1}, held).error() == errc::compacted);
   CHECK(reader.read_commands({9}, held).error() == errc::unknown_group);
+}
+
+TEST_CASE_METHOD(HostCluster, "a hold that would keep no entries is refused with a reason") {
+  HostSetup setup = setup_alone();
+  setup.adjust = [](NodeOptions& options) { options.core.held_bytes_max = options.group == GroupId{1} ? 0 : 1000; };
+  GroupHost& host = start(std::move(setup));
+  REQUIRE(!host.create({{1}, {2}}));
+  std::string reason;
+  CHECK(host.hold_log({1}, {1}, &reason) == errc::invalid_options);
+  CHECK_THAT(reason, contains_text("held_bytes_max in HostSetup::adjust"));
+  CHECK(host.group({1})->hold_log({1}, &reason) == errc::invalid_options);
+  CHECK_THAT(reason, contains_text("this node can hold no entries. Set CoreOptions::held_bytes_max"));
+  CHECK(lines->has("hold_log failed for group 1"));
+  CHECK(lines->has("this node can hold no entries"));
+  CHECK(!host.hold_log({1}, {~std::uint64_t{0}}));
+  CHECK(!host.hold_log({2}, {1}));
+  CHECK(host.hold_log({3}, {1}) == errc::unknown_group);
+}
+
+TEST_CASE_METHOD(HostCluster, "an outvoted replica of a host answers nothing until a person replaces it") {
+  const bool is_placed = GENERATE(false, true);
+  const auto is_wrong = std::make_shared<std::atomic<bool>>(true);
+  const auto setup_with_fault = [&](std::size_t id) {
+    HostSetup setup = setup_of(id);
+    setup.make_state_machine = [is_wrong, id](GroupId) {
+      auto counter = std::make_unique<Counter>();
+      ApplyBatch extra({AppliedCommand({}, Bytes("up"))}, {});
+      if (id == 3 && *is_wrong) counter->apply(extra);
+      return counter;
+    };
+    setup.adjust = [usual = setup.adjust](NodeOptions& options) {
+      usual(options);
+      options.compare_interval = std::chrono::milliseconds(100);
+    };
+    return setup;
+  };
+  for (const Peer& peer : peers) start(setup_with_fault(peer.id.value));
+  if (is_placed) REQUIRE(!running[1]->placement().create_groups({{1}}));
+  if (!is_placed) create_on_all({{1}});
+  const auto has_stopped = [this] {
+    const std::shared_ptr<RaftNode> node = running[3]->group({1});
+    return node && node->status().failure.value_or(Failure{}).error == errc::diverged;
+  };
+  CHECK(count_up(*running[1], 1) == "1");
+  REQUIRE(comes_true(has_stopped));
+
+  running[3].reset();
+  GroupHost& host = start(setup_with_fault(3));
+  REQUIRE(comes_true(has_stopped));
+  CHECK(host.create({{1}}) == errc::diverged);
+  CHECK_THAT(host.unhealthy().at(0).problem, contains_text("call GroupHost::remove on this host"));
+  CHECK(routed_count(host, 1) == "2");
+
+  *is_wrong = false;
+  REQUIRE(!host.remove({{1}}));
+  REQUIRE(!host.create({{1}}));
+  CHECK(count_up(*running[1], 1) == "3");
+  CHECK(count_up(host, 1) == "4");
 }
 
 TEST_CASE_METHOD(HostCluster, "a large command needs only `command_bytes_max` to reach another host and its feed") {

@@ -81,6 +81,9 @@ class Recovery final : private WriteJob {
     StorageLane* lane = nullptr;
     BudgetLink* budget = nullptr;  ///< if set, a restore waits for a permit
     bool is_admitted = false;      ///< the host limits the starts itself, so only a repeated restore needs a permit
+    // See OnDivergence::stop. With another choice, a person has decided that an outvoted replica may serve.
+    bool stops_for_replies = true;
+    bool stops_for_state = true;
   };
 
   /// If `retry` waits, the recovery begins after its pause.

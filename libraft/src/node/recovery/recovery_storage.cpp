@@ -2,6 +2,7 @@
 #include "core/log_terms.hpp"
 #include "node/recovery/lost_state.hpp"
 #include "node/recovery/recovery.hpp"
+#include "protocol/comparison.hpp"
 #include "protocol/recovery/startup.hpp"
 
 #include <libraft/error.hpp>
@@ -10,6 +11,7 @@
 
 #include <algorithm>
 #include <span>
+#include <utility>
 
 namespace libraft::node {
 
@@ -77,6 +79,9 @@ void Recovery::check_identity() {
     auto metadata = protocol::adopt_metadata(recovered_.state, plan_.is_suspicion_refuted);
     if (!metadata) return fail(metadata.error(), "the node metadata in the storage cannot be read");
     recovered_.metadata = *std::move(metadata);
+    const std::optional<Divergence> outvoted = std::exchange(recovered_.metadata.outvoted, std::nullopt);
+    if (outvoted && (outvoted->is_of_state ? plan_.stops_for_state : plan_.stops_for_replies))
+      failure_ = protocol::failure_of_outvoted(*outvoted, found.group);
     if (recovered_.metadata.rival != NodeId{}) refuse_second_cluster();
     return;
   }

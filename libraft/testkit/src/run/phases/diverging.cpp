@@ -62,6 +62,7 @@ void Diverging::disturb() {
   const NodeId id = ids_[random_.below(ids_.size())];
   switch (random_.below(4)) {
     case 0:
+      if (has_quirk(id)) crashed_with_quirk_.insert(id);
       cluster_.crash(id);
       return cluster_.start(id);
     case 1:
@@ -84,13 +85,19 @@ void Diverging::step(Duration duration) {
   }
   simulation.run_for(duration);
   for (const NodeId id : ids_) {
-    if (const Status status = simulation.status(id); status.failure) judge_failure(id, status);
+    const Status status = simulation.status(id);
+    if (status.failure) judge_failure(id, status);
+    if (status.state == NodeState::running && stopped_.contains(id))
+      report("iY3", id, "the node has stopped as diverged, and serves again");
   }
 }
 
 void Diverging::judge_failure(NodeId id, const Status& status) {
   const Failure failure = status.failure.value_or(Failure{});
   const Quirk& quirk = cluster_.quirk(id);
+  const bool is_refused_start = crashed_with_quirk_.contains(id) && status.divergences.empty();
+  if (failure.error == errc::diverged && !failure.reason.contains("could not record")) stopped_.insert(id);
+  if (failure.error == errc::diverged && is_refused_start) return;
   if (failure.error != errc::diverged || !quirk.since) {
     return report("iY1", id, "a node with a sound replica failed: " + failure.reason);
   }
@@ -104,7 +111,9 @@ void Diverging::judge_failure(NodeId id, const Status& status) {
 }
 
 NodeId Diverging::unnoticed() const {
-  const auto is_sound = [this](const Peer& voter) { return has_quirk(voter.id) ? 0 : 1; };
+  const auto is_sound = [this](const Peer& voter) {
+    return !has_quirk(voter.id) && cluster_.is_running(voter.id) ? 1 : 0;
+  };
   const bool must_stop = core::quorum_value(members_, 0, is_sound) == 1;
   // Outvoted nodes that have stopped may leave the others without a leader.
   if (!has_running_quorum()) return {};

@@ -3,7 +3,9 @@
 //
 //   iY1  a node stops as diverged only if its present replica has a quirk
 //   iY2  if it is the only one with a quirk, it names the right kind, and no range that ends before the quirk began
-//   iY3  after the faults, a node with a quirk stops if the sound voters are a majority; otherwise, all nodes report it
+//   iY3  after the faults, a node with a quirk stops if the sound voters are a majority; otherwise, all nodes report
+//   it.
+//        A node that has stopped does not run after a restart
 //
 // The other checks compare the replies with the model, so they must not watch this phase.
 #pragma once
@@ -15,6 +17,7 @@
 #include <libraft/configuration.hpp>
 
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -54,7 +57,9 @@ class Diverging {
   const Times times_;
   Random random_;
   std::vector<NodeId> victims_;
-  std::uint64_t number_ = 2000000000;  // of the last command; the clients use lower ones
+  std::set<NodeId> crashed_with_quirk_;  // they may have recorded a verdict
+  std::set<NodeId> stopped_;             // they have
+  std::uint64_t number_ = 2000000000;    // of the last command; the clients use lower ones
   Verdicts verdicts_;
 };
 
