@@ -34,8 +34,7 @@ std::error_code follow(libraft::RaftNode& node, Copy& copy) {
   if (!batch) return batch.error();
   for (const libraft::CommittedCommand& each : batch->commands) copy.text += each.command.view();
   copy.next = batch->next;
-  node.hold_log(copy.next);
-  return {};
+  return node.hold_log(copy.next);
 }
 // end of sample
 
@@ -71,7 +70,10 @@ void save_backup(libraft::RaftNode& node, const std::string& path) {
 
 bool serve(const std::string& folder) {
   libraft::NodeSetup setup{.id = {1}, .folder = folder + "/node", .members = {{{1}, "127.0.0.1:0"}}};
-  setup.adjust = [](libraft::NodeOptions& options) { options.core.trailing_entries = 0; };
+  setup.adjust = [](libraft::NodeOptions& options) {
+    options.core.trailing_entries = 0;
+    options.core.held_bytes_max = 1;  // so that the late reader below loses its entries
+  };
   const auto node = libraft::start_node(setup, std::make_unique<Journal>()).value();
   if (!node->submit("a")) return false;
   save_backup(*node, folder + "/backup");

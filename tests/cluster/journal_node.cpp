@@ -52,7 +52,13 @@ std::string line_of(libraft::LogIndex index, std::int64_t time, std::string_view
 }
 
 std::int64_t time_of([[maybe_unused]] const auto& command) {
-  if constexpr (requires { command.time(); }) return command.time().time_since_epoch().count();
+  if constexpr (requires { command.optional_time(); }) {
+    return command.optional_time() ? command.time().time_since_epoch().count() : 0;
+  } else if constexpr (requires { command.time(); }) {
+    return command.time().time_since_epoch().count();
+  }
+  if constexpr (requires { command.time->time_since_epoch(); })
+    return command.time ? command.time->time_since_epoch().count() : 0;
   if constexpr (requires { command.time.time_since_epoch(); }) return command.time.time_since_epoch().count();
   return 0;
 }

@@ -53,6 +53,25 @@ struct Subject {
   bool has_stable_replies = true;
 };
 
+/// Notes the times of the commands, so that the reference can get the same ones.
+struct TimeNoter final : StateMachine {
+  TimeNoter(std::unique_ptr<StateMachine> inner, std::map<LogIndex, WallTime>& noted)
+      : machine(std::move(inner)), times(noted) {}
+
+  void apply(ApplyBatch& batch) override {
+    for (const AppliedCommand& command : batch) times[command.id().index] = command.time();
+    machine->apply(batch);
+  }
+  std::unique_ptr<SnapshotTask> begin_snapshot() override { return machine->begin_snapshot(); }
+  std::error_code restore(SnapshotReader& snapshot) override { return machine->restore(snapshot); }
+  [[nodiscard]] std::optional<LogIndex> durable_index() const override { return machine->durable_index(); }
+  std::optional<std::uint64_t> replica_digest() override { return machine->replica_digest(); }
+  DurableState* durable_state() override { return machine->durable_state(); }
+
+  const std::unique_ptr<StateMachine> machine;
+  std::map<LogIndex, WallTime>& times;
+};
+
 /// One run. It compares the nodes with a reference, which gets the same commands but never restores a snapshot.
 class AnyBytesRun {
  public:
@@ -89,17 +108,21 @@ class AnyBytesRun {
   static constexpr std::array<NodeId, 3> kNodes{{{1}, {2}, {3}}};
   static constexpr std::chrono::seconds kTimeout{60};
 
-  static testkit::SimulationOptions options_of(std::uint64_t seed) {
+  [[nodiscard]] testkit::SimulationOptions options_of(std::uint64_t seed) const {
     testkit::SimulationOptions options;
     options.seed = seed;
     options.core.trailing_entries = 0;
+    options.adjust = [this](NodeId, NodeOptions& node) {
+      node.stamps_commands = true;
+      if (!subject_.has_stable_replies) node.on_different_replies = OnDivergence::ignore;
+    };
     return options;
   }
 
   std::unique_ptr<StateMachine> make_machine(NodeId id) {
     auto machine = subject_.machine(id);
     machines_[id] = machine.get();
-    return machine;
+    return std::make_unique<TimeNoter>(std::move(machine), times_);
   }
 
   /// Prefers short texts, and the bytes that formats give a meaning.
@@ -133,7 +156,7 @@ class AnyBytesRun {
       });
       wait_until([this] { return applied_.has_value(); }, "a command was not confirmed");
       last_ = {applied_->index, cluster_.status(cluster_.leader()).term};
-      ApplyBatch batch({{last_, command}}, last_);
+      ApplyBatch batch({{last_, command, times_.at(last_.index)}}, last_);
       reference_->apply(batch);
       demand(!subject_.has_stable_replies || batch.begin()->take_reply() == applied_->reply, "a reply differs");
     }
@@ -183,6 +206,7 @@ class AnyBytesRun {
   std::array<std::string, 8> keys_;
   std::unique_ptr<StateMachine> reference_;
   std::map<NodeId, StateMachine*> machines_;  // of the latest starts
+  std::map<LogIndex, WallTime> times_;
   std::optional<Applied> applied_;
   bool is_saved_ = false;
   LogId last_;  // of the latest command

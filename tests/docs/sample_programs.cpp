@@ -101,9 +101,9 @@ std::string map_command(const Fields& it) {
 
 #ifdef LIBRAFT_HAS_REPLICATED_SQLITE
 std::string sql_command(const Fields& it) {
-  const std::string time = it.number % 5 == 0 ? std::string(30, '9') : std::to_string(it.number);
-  if (it.number % 4 == 0) return time + ' ' + it.value;
-  return time + " CREATE TABLE IF NOT EXISTS t (at, text); INSERT INTO t VALUES (datetime(), '" + it.value + "')";
+  if (it.number % 4 == 0) return it.value;
+  if (it.number % 7 == 0) return "EXPLAIN SELECT * FROM json_each('[1]')";
+  return "CREATE TABLE IF NOT EXISTS t (at, text); INSERT INTO t VALUES (datetime(), '" + it.value + "')";
 }
 
 /// SQLite has real files, which a simulated crash leaves intact.

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 namespace libraft {
@@ -19,7 +20,7 @@ struct CommittedCommand {
   LogId id;                                 ///< its entry in the log, the same on all members
   Bytes command;                            ///< the command, without the head of its session
   std::uint32_t state_machine_version = 0;  ///< see ApplyBatch::state_machine_version()
-  WallTime time = {};                       ///< see AppliedCommand::time()
+  std::optional<WallTime> time = {};        ///< see AppliedCommand::time(); nullopt before the first stamp
 
   friend bool operator==(const CommittedCommand&, const CommittedCommand&) = default;
 };

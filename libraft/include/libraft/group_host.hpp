@@ -196,6 +196,8 @@ struct HostSummary {
   std::chrono::seconds clock_error = {};  ///< the Status::clock_error of its groups that is furthest from zero
   /// The Status::option_differences of the groups that this host leads, once for each follower and option.
   std::vector<OptionDifference> option_differences = {};
+  /// The number of groups that have each host in Status::awaited_voters. The placement group counts too.
+  std::map<NodeId, std::size_t> awaited_voters = {};
 };
 
 /// A replica that has had to stop, but may have acknowledged writes that no other one has. The host keeps it until you
@@ -336,7 +338,11 @@ class LIBRAFT_EXPORT GroupHost {
   ///
   /// It returns at once, and the Placement records the position within a few seconds. Without a placement, only the
   /// replica on this host gets it. The highest LogIndex ends the hold.
-  void hold_log(GroupId group, LogIndex from);
+  ///
+  /// Any other index returns `errc::invalid_options` unless HostSetup::adjust, which this function calls, sets
+  /// CoreOptions::held_bytes_max. It returns `errc::unknown_group` on a host with neither a placement nor a replica.
+  /// `reason`, if given, receives a sentence about the error.
+  std::error_code hold_log(GroupId group, LogIndex from, std::string* reason = nullptr);
 
   /// Returns the placement of the cluster. It lives as long as this host.
   [[nodiscard]] Placement& placement() const;
@@ -384,6 +390,9 @@ class LIBRAFT_EXPORT GroupHost {
   /// Returns `errc::invalid_options` and changes nothing if the result would be invalid for any group. `reason`, if
   /// given, receives a sentence about the error.
   [[nodiscard]] std::error_code set_options(const LiveOptions& change, std::string* reason = nullptr);
+
+  /// Calls RaftNode::accept_loss for all groups on this host, and for the placement group. **That can lose writes.**
+  void accept_loss();
 
   /// Refuses new requests, and lets those of this host complete within StopOptions::drain_timeout. Then stops all
   /// groups at the same time, as RaftNode::stop does, and releases them. Their data stay.

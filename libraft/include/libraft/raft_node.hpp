@@ -294,7 +294,9 @@ class LIBRAFT_EXPORT RaftNode {
 
   /// Keeps the entries from `from` on in the log of this node, up to CoreOptions::held_bytes_max, and releases the
   /// earlier ones. It returns immediately. After each start, the node holds its whole log until the first call.
-  void hold_log(LogIndex from);
+  ///
+  /// Returns `errc::invalid_options` if that option is zero. `reason`, if given, receives a sentence about the error.
+  std::error_code hold_log(LogIndex from, std::string* reason = nullptr);
 
   /// @}
   /// @name Waiting for the cluster
@@ -453,6 +455,10 @@ class LIBRAFT_EXPORT RaftNode {
   }
   /// Changes options and waits until they are in force. See async_set_options().
   [[nodiscard]] std::error_code set_options(const LiveOptions& change, std::string* reason = nullptr);
+
+  /// Gives up Status::awaited_voters once a quorum has answered for ten more election timeouts. **A write that only
+  /// they have is then lost.** Returns immediately. It covers only a torn write that the node has already found.
+  void accept_loss();
 
   /// Takes a snapshot and completes when it is durable. The result is the last entry that the snapshot covers.
   ///

@@ -30,7 +30,8 @@ namespace libraft {
 class AppliedCommand {
  public:
   /// Creates the command of the log entry `id`.
-  AppliedCommand(LogId id, Bytes command, WallTime time = {}) : id_(id), time_(time), command_(std::move(command)) {}
+  AppliedCommand(LogId id, Bytes command, std::optional<WallTime> time = std::nullopt)
+      : id_(id), time_(time.value_or(kNoTime)), command_(std::move(command)) {}
 
   /// Returns the position of the command in the log, which is the same on every node.
   [[nodiscard]] LogId id() const { return id_; }
@@ -38,17 +39,33 @@ class AppliedCommand {
   [[nodiscard]] std::string_view command() const { return command_.view(); }
   /// Returns the command as shared memory. Use it to keep parts of the command without copying them.
   [[nodiscard]] const Bytes& bytes() const { return command_; }
-  /// Returns when the leader appended the command, if NodeOptions::stamps_commands is set. The time is the same on
-  /// every node and in every replay, and never goes back. It is zero before the first stamp. See docs/using/time.md.
-  [[nodiscard]] WallTime time() const { return time_; }
+  /// Returns when the leader appended the command. The time is the same on every node and in every replay, and never
+  /// goes back. It is zero for commands from before the first stamp. See docs/using/time.md.
+  ///
+  /// Throws std::system_error, which fails the node, if the command has no stamp and NodeOptions::stamps_commands is
+  /// not set.
+  [[nodiscard]] WallTime time() const {
+    if (time_ == kNoTime) refuse_time();
+    return time_;
+  }
+  /// Returns time(), or nullopt where that would throw. Use it to pass a command on to another state machine.
+  [[nodiscard]] std::optional<WallTime> optional_time() const {
+    return time_ == kNoTime ? std::nullopt : std::optional(time_);
+  }
 
   /// Sets the reply to the client. The node that took the request returns it; see also docs/using/sessions.md.
+  ///
+  /// All nodes must set the same reply, unless NodeOptions::on_different_replies says otherwise.
   void reply(TextOrBytes answer) { reply_ = std::move(answer).to_bytes(); }
 
   /// Moves the reply out; it is empty if none was set. The node calls this after `StateMachine::apply`.
   [[nodiscard]] Bytes take_reply() { return std::move(reply_); }
 
  private:
+  static constexpr WallTime kNoTime = WallTime::min();
+
+  [[noreturn]] LIBRAFT_EXPORT static void refuse_time();
+
   LogId id_;
   WallTime time_;
   Bytes command_;

@@ -198,7 +198,7 @@ Bytes encode_feed(const std::vector<CommittedCommand>& commands) {
   codec::Encoder io{codec::Writer(bytes)};
   WallTime time;
   for (const CommittedCommand& each : commands) {
-    if (std::exchange(time, each.time) != each.time) {
+    if (const WallTime own = each.time.value_or(WallTime{}); std::exchange(time, own) != own) {
       io.out.byte(0);  // no index is zero
       io.out.varint(static_cast<std::uint64_t>(time.time_since_epoch().count()));
     }
@@ -218,7 +218,7 @@ Result<std::vector<CommittedCommand>> decode_feed(const Bytes& reply) {
       time = WallTime(WallTime::duration(static_cast<WallTime::rep>(in.varint("the time of commands"))));
     }
     command_fields(io, commands.emplace_back());
-    commands.back().time = time;
+    if (time != WallTime{}) commands.back().time = time;
   }
   if (in.failed()) return in.error();
   return commands;

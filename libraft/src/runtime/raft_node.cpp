@@ -10,6 +10,7 @@
 #include <libraft/raft_node.hpp>
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <future>
@@ -118,7 +119,8 @@ class RaftNode::Impl {
        detail::NodeFactory::Shared shared)
       : logger(components.logger),
         runtime(std::move(given)),
-        node(std::move(options), std::move(components), *runtime, draw()) {
+        node(std::move(options), std::move(components), *runtime, draw(),
+             {.commit_store_delay = std::chrono::seconds(1)}) {
     runtime->gate = clients;
     runtime->attach(node);
     node.pace_snapshots([this](Duration time) { runtime->pause(time); });
@@ -199,6 +201,7 @@ class RaftNode::Impl {
   }
 
   const std::shared_ptr<Logger> logger;
+  std::atomic<bool> has_refused_hold = false;
   const std::unique_ptr<runtime::NodeRuntime> runtime;  // before the node, which uses it to the end
   node::Node node;
   const std::shared_ptr<runtime::LeadershipBoard> leadership = std::make_shared<runtime::LeadershipBoard>();
@@ -281,8 +284,22 @@ Result<CommandBatch> RaftNode::read_commands(LogIndex from, FeedOptions options)
   return impl_->call<CommandBatch>(&node::Node::read_commands, from, options);
 }
 
-void RaftNode::hold_log(LogIndex from) {
-  impl_->node.hold_log(from);
+std::error_code RaftNode::hold_log(LogIndex from, std::string* reason) {
+  constexpr std::string_view kRefusal = "this node can hold no entries. Set CoreOptions::held_bytes_max";
+  const bool can_hold = impl_->node.can_hold_log();
+  if (reason != nullptr) *reason = can_hold ? std::string_view() : kRefusal;
+  if (can_hold) {
+    impl_->node.hold_log(from);
+    return {};
+  }
+  // The caller may ignore the result.
+  if (impl_->logger && impl_->logger->is_enabled(LogLevel::error) && !impl_->has_refused_hold.exchange(true))
+    impl_->logger->log(LogLevel::error, kRefusal);
+  return errc::invalid_options;
+}
+
+void RaftNode::accept_loss() {
+  impl_->node.accept_loss();
 }
 
 Result<LogIndex> RaftNode::wait_applied(LogIndex index, Duration timeout) {

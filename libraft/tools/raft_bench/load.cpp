@@ -110,8 +110,8 @@ void Load::follow_feed(RaftNode& node) {
   FeedOptions options;
   options.wait = std::chrono::milliseconds(100);
   for (LogIndex from = next(node.status().applied); !is_stopping_;) {
-    node.hold_log(from);
-    const Result<CommandBatch> batch = node.read_commands(from, options);
+    const std::error_code refused = node.hold_log(from);
+    const Result<CommandBatch> batch = refused ? Result<CommandBatch>(refused) : node.read_commands(from, options);
     if (!batch) {
       const std::lock_guard lock(mutex_);
       if (!error_) error_ = batch.error();

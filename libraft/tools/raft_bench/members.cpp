@@ -53,7 +53,8 @@ Running Members::start(std::size_t number) const {
     const auto failure = running.node->status().failure;
     throw std::system_error(error, failure ? failure->reason : "a node did not start");
   }
-  running.node->hold_log({std::numeric_limits<std::uint64_t>::max()});  // until a reader of its feed begins
+  // Nothing is held until a reader of its feed begins.
+  if (settings_.reads_feed) static_cast<void>(running.node->hold_log({std::numeric_limits<std::uint64_t>::max()}));
   return running;
 }
 

@@ -24,7 +24,7 @@ std::map<std::string, WallTime> times_in_feed(NodeWorld& world, Member& member) 
     member.node->read_commands(from, {}, std::move(read.first));
     REQUIRE(world.run_until([&] { return read.second->is_done(); }));
     for (const CommittedCommand& each : read.second->value.commands)
-      times[std::string(each.command.view())] = each.time;
+      times[std::string(each.command.view())] = each.time.value_or(WallTime{});
     from = read.second->value.next;
   }
   return times;
@@ -85,10 +85,11 @@ TEST_CASE("the time stands still after a clock was ahead, across snapshots and r
   world.elect().runtime->wall_start += 1h;
   CHECK_FALSE(error_of(world, member.propose("a")));
   const WallTime ahead = member.machine->times.at("a");
-  member.options.stamps_commands = GENERATE(true, false);
+  const bool stamps = member.options.stamps_commands = GENERATE(true, false);
   restart();
   CHECK_FALSE(error_of(world, member.propose("b")));
-  CHECK(member.machine->times == std::map<std::string, WallTime>{{"b", ahead}});
+  using Times = std::map<std::string, WallTime>;
+  CHECK(member.machine->times == (stamps ? Times{{"b", ahead}} : Times{}));
   member.options.stamps_commands = true;
   restart();
   member.runtime->wall_start += 2h;
@@ -96,6 +97,40 @@ TEST_CASE("the time stands still after a clock was ahead, across snapshots and r
   const WallTime later = member.machine->times.at("c");
   CHECK(later > ahead + 1h);
   CHECK(times_in_feed(world, member) == std::map<std::string, WallTime>{{"a", ahead}, {"b", ahead}, {"c", later}});
+}
+
+TEST_CASE("a state machine that asks for the time without the option fails its node, also after earlier stamps") {
+  NodeWorld world(1);
+  Member& member = world[1];
+  const auto start = [&](bool stamps) {
+    member.crash();
+    member.options.stamps_commands = stamps;
+    world.create_and_start(member);
+    member.machine->needs_time = true;
+    world.elect();
+  };
+  if (GENERATE(false, true)) {
+    start(true);
+    CHECK_FALSE(error_of(world, member.propose("stamped")));
+  }
+  start(false);
+  CHECK(error_of(world, GENERATE(false, true) ? member.submit("a") : member.propose("a")));
+  const Failure failure = member.status().failure.value_or(Failure{});
+  CHECK(failure.error == errc::state_machine_failed);
+  CHECK_THAT(failure.reason, contains_text("Set NodeOptions::stamps_commands"));
+  start(true);
+  CHECK_FALSE(error_of(world, member.propose("b")));
+  CHECK(member.machine->times.contains("b"));
+}
+
+TEST_CASE("the feed gives no time to a command from before the first stamp") {
+  NodeWorld world(1);
+  world.create_and_start_all();
+  CHECK_FALSE(error_of(world, world.elect().submit("a")));
+  auto read = make_request<CommandBatch>();
+  world[1].node->read_commands({1}, {}, std::move(read.first));
+  REQUIRE(world.run_until([&] { return read.second->is_done(); }));
+  CHECK_FALSE(read.second->value.commands.at(0).time.has_value());
 }
 
 TEST_CASE("the time counts toward the size of a command") {

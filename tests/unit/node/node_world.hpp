@@ -66,6 +66,7 @@ struct ListMachine final : StateMachine {
     int restores = 0;
     std::optional<LogIndex> durable;
     bool throws_on_apply = false;
+    bool needs_time = false;
     std::error_code save_error;
     std::error_code restore_error;
     std::map<std::uint32_t, LogIndex> versions;  ///< the end of the first batch of each state machine version
@@ -85,7 +86,8 @@ struct ListMachine final : StateMachine {
     state->versions.emplace(batch.state_machine_version(), batch.last().index);
     for (auto& command : batch) {
       state->commands.emplace_back(command.command());
-      if (command.time() != WallTime{}) state->times[state->commands.back()] = command.time();
+      const WallTime time = state->needs_time ? command.time() : command.optional_time().value_or(WallTime{});
+      if (time != WallTime{}) state->times[state->commands.back()] = time;
       command.reply(std::to_string(state->commands.size()) +
                     (!state->misread.empty() && command.command() == state->misread ? "!" : ""));
     }

@@ -1,6 +1,7 @@
-// Snapshots that fit into memory.
+// The refusal of a time, and snapshots that fit into memory.
 #include "base/to_size.hpp"
 
+#include <libraft/detail/throw_exception.hpp>
 #include <libraft/error.hpp>
 #include <libraft/state_machine.hpp>
 
@@ -30,6 +31,11 @@ class WholeState final : public SnapshotTask {
 };
 
 }  // namespace
+
+void AppliedCommand::refuse_time() {
+  detail::throw_exception(std::system_error(
+      errc::invalid_options, "this command has no time. Set NodeOptions::stamps_commands on all members"));
+}
 
 std::unique_ptr<SnapshotTask> snapshot_of(Bytes whole_state) {
   return std::make_unique<WholeState>(std::move(whole_state));

@@ -15,7 +15,11 @@
 
 #include <libraft/start_node.hpp>
 
+#include <fmt/format.h>
+
+#include <atomic>
 #include <future>
+#include <limits>
 #include <mutex>
 #include <thread>
 #include <utility>
@@ -94,6 +98,7 @@ class GroupHost::Impl {
   hosting::LocalGroups local;
   hosting::HostCluster cluster{local};
   std::mutex stop_mutex;
+  std::atomic<bool> has_refused_hold = false;
 };
 
 Result<std::unique_ptr<GroupHost>> start_host(HostSetup setup, std::string* reason) {
@@ -176,6 +181,11 @@ std::error_code GroupHost::set_options(const LiveOptions& change, std::string* r
   return hosting::hand_out(outcome, reason);
 }
 
+void GroupHost::accept_loss() {
+  for (const hosting::Replica& replica : impl_->local.table->contents().replicas) replica.node->accept_loss();
+  impl_->cluster.nodes().visit(routing::kPlacementGroup, [](node::Node& node) { node.accept_loss(); });
+}
+
 Placement& GroupHost::placement() const {
   return impl_->cluster.placement();
 }
@@ -205,8 +215,21 @@ void GroupHost::begin_read_commands(GroupId group, LogIndex from, FeedOptions op
   impl_->cluster.router_of(group).read_commands(group, from, options, std::move(done));
 }
 
-void GroupHost::hold_log(GroupId group, LogIndex from) {
-  impl_->cluster.placer().hold_log(group, from);
+std::error_code GroupHost::hold_log(GroupId group, LogIndex from, std::string* reason) {
+  const bool is_release = from.value == std::numeric_limits<std::uint64_t>::max();
+  Expected<> held;
+  if (!is_release && hosting::options_of(group, impl_->local.setup, {}).node.core.held_bytes_max == 0) {
+    held = failed(errc::invalid_options,
+                  "the group can hold no entries. Set CoreOptions::held_bytes_max in HostSetup::adjust on all hosts");
+  } else if (!is_release && !impl_->cluster.placer().is_in_use() && !this->group(group)) {
+    held = failed(errc::unknown_group, "this host has neither a placement nor a replica of the group");
+  } else {
+    impl_->cluster.placer().hold_log(group, from);
+  }
+  // The caller may ignore the result.
+  if (!held && logger()->is_enabled(LogLevel::error) && !impl_->has_refused_hold.exchange(true))
+    logger()->log(LogLevel::error, fmt::format("hold_log failed for group {}: {}", group.value, held.error().reason));
+  return hosting::hand_out(held, reason);
 }
 
 void GroupHost::begin_submit(GroupId group, Bytes command, SubmitOptions options, Completion done) const {

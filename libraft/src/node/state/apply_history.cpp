@@ -126,6 +126,7 @@ bool ApplyHistory::append_commands(std::span<const Entry> entries, std::vector<C
   Rules rules;
   auto later_floor = floors_.begin();
   WallTime floor;
+  const auto unless_zero = [](WallTime time) { return time == WallTime{} ? std::nullopt : std::optional(time); };
   for (const Entry& entry : entries) {
     const LogIndex index = entry.id.index;
     while (later_floor != floors_.end() && later_floor->first <= index) floor = (later_floor++)->time;
@@ -133,10 +134,10 @@ bool ApplyHistory::append_commands(std::span<const Entry> entries, std::vector<C
     if (skipped != skipped_.end() && skipped->last < index) ++skipped;
     if (entry.kind != EntryKind::command || (skipped != skipped_.end() && skipped->first <= index)) continue;
     if (!rules.has_envelopes || !protocol::has_envelope(entry.data.view())) {
-      commands.push_back({entry.id, entry.data, rules.state_machine_version, floor});
+      commands.push_back({entry.id, entry.data, rules.state_machine_version, unless_zero(floor)});
     } else if (auto envelope = protocol::open_envelope(entry.data); envelope && envelope->stamp.has_command()) {
-      commands.push_back(
-          {entry.id, std::move(envelope->command), rules.state_machine_version, std::max(floor, envelope->time)});
+      const WallTime time = std::max(floor, envelope->time);
+      commands.push_back({entry.id, std::move(envelope->command), rules.state_machine_version, unless_zero(time)});
     }
   }
   return true;

@@ -60,7 +60,8 @@ void SessionMachine::apply(ApplyBatch& batch) {
     return is_enveloped(entry.id().index, entry.command());
   };
   apply_history_.on_applied(batch.last().index);
-  if (!clock_.has_begun() && std::none_of(batch.begin(), batch.end(), is_wrapped)) return execute(batch);
+  if (!expects_stamps_ && !clock_.has_begun() && std::none_of(batch.begin(), batch.end(), is_wrapped))
+    return execute(batch);
 
   struct Judged {
     protocol::Envelope envelope;
@@ -87,7 +88,7 @@ void SessionMachine::apply(ApplyBatch& batch) {
     if (verdict == Verdict::execute && envelope.stamp.has_command()) {
       // The reply of a client needs the digest of its command.
       commands.emplace_back(entry.id(), envelope.has_client() ? envelope.command : std::move(envelope.command),
-                            clock_.time());
+                            offered(clock_.time(), envelope));
     }
     if (verdict != Verdict::execute) apply_history_.on_skipped(index);
     if (table_.has_released()) released.emplace(index, table_.take_released());
@@ -298,7 +299,7 @@ void SessionMachine::redo(std::span<const Entry> entries, std::uint32_t state_ma
     if (!envelope.stamp.has_command()) continue;
     const Applied* const first = envelope.session.empty() ? nullptr : replies_.find(envelope);
     if (first == nullptr || first->index == index)
-      commands.emplace_back(entry.id, std::move(envelope.command), envelope.time);
+      commands.emplace_back(entry.id, std::move(envelope.command), offered(envelope.time, envelope));
   }
   ApplyBatch batch(std::move(commands), entries.back().id, state_machine_version);
   machine_.apply(batch);

@@ -76,6 +76,8 @@ class SessionMachine final : public StateMachine {
 
   /// Any lane. Returns the time of the last command.
   [[nodiscard]] WallTime time() const { return clock_.time(); }
+  /// See NodeOptions::stamps_commands. Call it first.
+  void expect_stamps() { expects_stamps_ = true; }
   /// Any lane may use it, as far as the class allows.
   [[nodiscard]] ApplyHistory& apply_history() { return apply_history_; }
   /// Puts that history into the snapshots, so that the feed reaches behind them after a restart. Call it first.
@@ -127,6 +129,10 @@ class SessionMachine final : public StateMachine {
   [[nodiscard]] std::string encoded_sessions() const;
   [[nodiscard]] std::unique_ptr<SnapshotTask> with_sessions(std::unique_ptr<SnapshotTask> state) const;
   void pass_time(LogIndex at, WallTime stamp);
+  /// Without the option, the time may stand still for good, so only a command with a stamp of its own has one.
+  [[nodiscard]] std::optional<WallTime> offered(WallTime time, const protocol::Envelope& envelope) const {
+    return expects_stamps_ || envelope.time != WallTime{} ? std::optional(time) : std::nullopt;
+  }
   void execute(ApplyBatch& batch);
   void settle(const protocol::Envelope& envelope, Verdict verdict);
 
@@ -142,6 +148,7 @@ class SessionMachine final : public StateMachine {
   std::optional<protocol::ReplyHistory> history_;
   ApplyHistory apply_history_;
   bool stores_apply_history_ = false;
+  bool expects_stamps_ = false;
   std::uint64_t origin_ = 0;
   std::vector<protocol::Settled> settled_;
   std::atomic<bool> are_snapshots_plain_ = true;

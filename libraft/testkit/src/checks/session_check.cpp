@@ -27,7 +27,7 @@ void SessionCheck::on_batch(NodeId node, const ApplyBatch& batch) {
 void SessionCheck::judge_times(NodeId node, const ApplyBatch& batch) {
   for (const AppliedCommand& command : batch) {
     const LogHistory::Made* const made = ledger_.history.find(command.id());
-    if (made == nullptr || made->time == command.time()) continue;
+    if (made == nullptr || !command.optional_time() || made->time == command.time()) continue;
     ledger_.verdicts.report("iU6", node,
                             fmt::format("the time of entry {} is off by {} microseconds", command.id().index.value,
                                         (command.time() - made->time).count()));

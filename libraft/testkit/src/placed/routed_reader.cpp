@@ -68,7 +68,7 @@ void RoutedReader::take(const Read& read) {
     if (!has_one_history) state_.reset();
     const LogHistory* const log = fleet_.site.watch(group_).only_log();
     const LogHistory::Made* const made = log != nullptr ? log->find(each.id) : nullptr;
-    if (made != nullptr && made->time != each.time)
+    if (made != nullptr && made->time != each.time.value_or(WallTime{}))
       fleet_.stage.fail("iU6", fmt::format("the feed of group {} has a wrong time", group_.value));
     state_ = ledger.state_after(state_, write_in(each.command.view()).value_or(0), each.id);
     if (state_) continue;

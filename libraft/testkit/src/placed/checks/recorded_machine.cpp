@@ -104,7 +104,7 @@ void RecordedMachine::enter(StateId state, LogIndex at) {
 void RecordedMachine::apply(ApplyBatch& batch) {
   std::vector<AppliedCommand> commands;
   for (const AppliedCommand& command : batch) {
-    commands.emplace_back(command.id(), untagged(command.command()), command.time());
+    commands.emplace_back(command.id(), untagged(command.command()), command.optional_time());
     enter(advance_(state_, write_in(command.command()).value_or(0), command.id()), command.id().index);
   }
   enter(state_, batch.last().index);

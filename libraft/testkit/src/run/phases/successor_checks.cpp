@@ -80,7 +80,7 @@ void Successor::judge_states(const std::set<NodeId>& nodes) {
   auto unmatched = acknowledged_;
   WallTime time;
   for (const auto& [index, execution] : executions_) {
-    if (execution.command && std::exchange(time, execution.time) > execution.time)
+    if (execution.time && std::exchange(time, *execution.time) > *execution.time)
       report("iU6", {}, fmt::format("the time goes back at entry {}", index.value));
     std::vector<AppliedCommand> commands;
     if (execution.command) commands.emplace_back(execution.id, *execution.command, execution.time);

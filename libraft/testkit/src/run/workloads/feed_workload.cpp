@@ -29,8 +29,8 @@ void FeedWorkload::begin() {
 
 void FeedWorkload::on_batch(NodeId, const ApplyBatch& batch) {
   for (const AppliedCommand& each : batch) {
-    applied_.try_emplace(each.id().index,
-                         CommittedCommand{each.id(), each.bytes(), batch.state_machine_version(), each.time()});
+    applied_.try_emplace(each.id().index, CommittedCommand{each.id(), each.bytes(), batch.state_machine_version(),
+                                                           each.optional_time()});
   }
   if (batch.last().index > last_applied_) applied_since_[run_.agenda.now()] = last_applied_ = batch.last().index;
 }
@@ -110,10 +110,15 @@ void FeedWorkload::on_read(NodeId id, std::error_code error, const CommandBatch&
 void FeedWorkload::judge(NodeId id, LogIndex from, std::size_t bytes_max, const CommandBatch& batch) const {
   std::size_t bytes = 0;
   for (const CommittedCommand& each : batch.commands) bytes += each.command.size();
+  const auto is_same = [](CommittedCommand got, const auto& each) {
+    // A node without the option gives its state machine no time for a command without a stamp.
+    got.time = each.second.time ? std::optional(got.time.value_or(WallTime{})) : std::nullopt;
+    return got == each.second;
+  };
   const bool is_in_range = batch.next == from || (batch.next > from && previous(batch.next) <= last_applied_);
-  const bool is_equal = is_in_range && std::equal(batch.commands.begin(), batch.commands.end(),
-                                                  applied_.lower_bound(from), applied_.lower_bound(batch.next),
-                                                  [](const auto& got, const auto& each) { return got == each.second; });
+  const bool is_equal =
+      is_in_range && std::equal(batch.commands.begin(), batch.commands.end(), applied_.lower_bound(from),
+                                applied_.lower_bound(batch.next), is_same);
   if (is_equal && (batch.commands.size() <= 1 || bytes <= bytes_max)) return;
   run_.find("iF1", fmt::format("node {} delivers {} commands with {} bytes from entry {} to before {}, which {}",
                                id.value, batch.commands.size(), bytes, from.value, batch.next.value,

@@ -157,9 +157,10 @@ void TimeWorkload::judge_stamp(NodeId leader, WallTime stamp, const Configuratio
 
 void TimeWorkload::on_batch(NodeId node, const ApplyBatch& batch) {
   for (const AppliedCommand& each : batch) {
-    applied_ = std::max(applied_, each.time());
+    const WallTime time = each.optional_time().value_or(WallTime{});
+    applied_ = std::max(applied_, time);
     const bool is_old = run_.settings.faults.contains(Fault::old_data) && each.id().term == kOldTerm;
-    if (each.time() == WallTime{} && !is_old && timed_after_ && each.id().index > *timed_after_)
+    if (time == WallTime{} && !is_old && timed_after_ && each.id().index > *timed_after_)
       run_.find("iU7", fmt::format("node {} applies entry {} without a time", node.value, each.id().index.value));
   }
 }
