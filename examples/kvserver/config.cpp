@@ -30,8 +30,8 @@ constexpr std::array kVariables{
     Variable{"KV_TLS_KEY", "none", "PEM file with the private key of this node"},
     Variable{"KV_TLS_CA", "none", "PEM file with the CAs that sign the certificates of nodes and administrators"},
     Variable{"KV_HTTPS", "none", "HTTP ports that use TLS and demand a certificate: none, admin, client or all"},
-    Variable{"KV_TLS_CLIENT_CA", "required with tcp, else KV_TLS_CA",
-             "PEM file with the CAs for the client port; none admits every client"},
+    Variable{"KV_TLS_CLIENT_CA", "KV_TLS_CA, not with tcp",
+             "PEM file with the CAs of clients; none admits every client"},
     Variable{"KV_TLS_REQUIRE_MARK", "0", "1 makes each certificate of KV_TLS_CA without OU=administrator read-only"},
     Variable{"KV_ANONYMOUS_PROBES", "0", "1 answers /livez and /readyz over HTTPS without a client certificate"},
     Variable{"KV_ALLOW_INSECURE", "0", "1 allows ports without TLS that other machines can reach"},
@@ -46,8 +46,7 @@ constexpr std::array kVariables{
     Variable{"KV_ELECTION_TIMEOUT_MS", "1000",
              "time without a leader after which a node starts an election, in milliseconds"},
     Variable{"KV_HEARTBEAT_MS", "100", "time between two heartbeats of a leader, in milliseconds"},
-    Variable{"KV_FORWARD_WRITES", "0",
-             "1 lets a follower accept writes instead of answering 409, and makes reads linearizable"},
+    Variable{"KV_FORWARD_WRITES", "0", "1 lets a follower accept writes, and makes reads linearizable by default"},
     Variable{"KV_HOLD_VERSION", "0", "1 keeps the cluster at its version, so that nodes can return to the old release"},
 };
 
@@ -99,25 +98,13 @@ libraft::http::MemberAddresses Config::addresses() const {
   return {is_tcp ? std::optional(kTcpPortOffset) : std::nullopt, raft_scheme()};
 }
 
-std::vector<libraft::http::NodeUrl> Config::client_origins() const {
-  std::vector<libraft::http::NodeUrl> origins = allowed_origins;
-  std::string ignored;
-  for (const std::string& own : {advertise, self.raft_url}) {
-    if (const auto url = libraft::http::parse_node_url(own, ignored))
-      origins.push_back({"http", url->host, client_port});
-  }
-  return origins;
-}
-
 std::vector<libraft::ClusterId> Config::named_clusters() const {
   if (!is_cluster_named) return {};
   return {cluster_id_of(cluster), cluster_id_of(literal_cluster)};
 }
 
 libraft::Configuration Config::members() const {
-  libraft::Configuration configuration;
-  configuration.voters = addresses().peers_of(everyone());
-  return configuration;
+  return {addresses().peers_of(everyone()), {}, {}};
 }
 
 libraft::NodeOptions Config::node_options() const {

@@ -113,8 +113,6 @@ struct Config {
   /// This node and its peers.
   [[nodiscard]] std::vector<Member> everyone() const;
   [[nodiscard]] libraft::http::MemberAddresses addresses() const;
-  /// KV_ALLOWED_ORIGINS, and the client port under each name of this node.
-  [[nodiscard]] std::vector<libraft::http::NodeUrl> client_origins() const;
   /// The ids that KV_CLUSTER may stand for. Empty if it is not set.
   [[nodiscard]] std::vector<libraft::ClusterId> named_clusters() const;
   /// All members with their addresses.

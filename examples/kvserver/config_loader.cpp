@@ -43,7 +43,6 @@ class Loader : private Settings {
     config_.bind = ip_address("KV_BIND", config_.bind);
     load_adapters();
     load_advertise();
-    check_exposure();
     load_members();
     load_cluster();
     load_rest();
@@ -58,7 +57,6 @@ class Loader : private Settings {
   void check_tcp_port(const char* variable, std::uint16_t raft_port);
   void load_tls();
   void load_advertise();
-  void check_exposure();
   void load_members();
   std::vector<NodeUrl> peer_urls(const char* variable);
   void load_join(std::size_t peers);
@@ -121,15 +119,6 @@ void Loader::load_adapters() {
   check_tcp_port("RAFT_PORT", config_.raft_port);
 }
 
-void Loader::check_exposure() {
-  const bool is_local = config_.bind.starts_with("127.") || config_.bind == "::1";
-  if (is_local || config_.allow_insecure || (config_.admin_tls && config_.client_tls)) return;
-  fail(fmt::format(
-      "KV_BIND: other machines can reach {}, and not all ports use TLS. Set KV_TRANSPORT=tcp, KV_HTTPS=all "
-      "and the KV_TLS_ variables, or KV_ALLOW_INSECURE=1 if everyone in the network may read and change all data.",
-      config_.bind));
-}
-
 void Loader::check_tcp_port(const char* variable, std::uint16_t raft_port) {
   if (!config_.is_tcp || raft_port <= 65535 - kTcpPortOffset) return;
   constexpr auto kText = "{}: with KV_TRANSPORT=tcp, the nodes use their Raft ports + {}, but {} is too high for that.";
@@ -163,9 +152,7 @@ void Loader::load_tls() {
   if ((https & kAdmin) != 0) config_.admin_tls = files;
   if ((https & kClient) == 0) return;
   if (config_.is_tcp && !client_ca) {
-    return fail(
-        "KV_TLS_CLIENT_CA: not set, so each client of the store would need a certificate from KV_TLS_CA, with which it "
-        "controls the cluster. Set it to a second CA for the clients.");
+    return fail("KV_TLS_CLIENT_CA: not set, so each client would be an administrator. Give clients a CA of their own.");
   }
   const bool is_open = client_ca && in_lower_case(*client_ca) == "none";
   config_.client_tls = {*certificate, *key, is_open ? "" : client_ca.value_or(*ca), needs_mark && !client_ca};
@@ -176,10 +163,14 @@ void Loader::load_advertise() {
   config_.advertise = NodeUrl{scheme, "localhost", config_.client_port}.text();
   const auto given = text("KV_ADVERTISE");
   if (!given && is_wildcard_address(config_.bind)) {
-    fail(
-        fmt::format("KV_ADVERTISE: not set, but required because KV_BIND is {}. Set it to the URL where "
-                    "clients reach this node.",
-                    config_.bind));
+    fail("KV_ADVERTISE: not set, but required because KV_BIND is " + config_.bind +
+         ". Set it to the URL where clients reach this node.");
+  }
+  const bool is_local = config_.bind.starts_with("127.") || config_.bind == "::1";
+  if (!is_local && !config_.allow_insecure && !(config_.admin_tls && config_.client_tls)) {
+    fail("KV_BIND: other machines can reach " + config_.bind +
+         ", and not all ports use TLS. Set KV_TRANSPORT=tcp, KV_HTTPS=all and the KV_TLS_ variables, or "
+         "KV_ALLOW_INSECURE=1 in a trusted network.");
   }
   auto place = given ? url("KV_ADVERTISE", *given, scheme) : std::nullopt;
   if (!place) return;

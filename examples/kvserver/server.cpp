@@ -286,7 +286,11 @@ void Server::serve_clients(libraft::RaftNode& node) {
   libraft::http::HttpServerOptions options;
   options.address = config_.bind;
   options.port = config_.client_port;
-  options.allowed_origins = config_.client_origins();
+  options.allowed_origins = config_.allowed_origins;
+  for (std::string why; const std::string& own : {config_.advertise, config_.self.raft_url}) {
+    if (auto url = libraft::http::parse_node_url(own, why))
+      options.allowed_origins.push_back({"http", url->host, options.port});
+  }
   options.allow_insecure = config_.allow_insecure;
   options.tls = config_.client_tls;
   options.allow_anonymous = options.tls && options.tls->ca.empty();
@@ -300,18 +304,16 @@ void Server::serve_clients(libraft::RaftNode& node) {
 std::optional<StartRefused> Server::open_port(HttpServer& server, const std::string& variable, std::uint16_t port) {
   const std::error_code error = server.start();
   if (!error) return std::nullopt;
-  if (error == libraft::errc::invalid_options)
-    return StartRefused{kExitConfig, fmt::format("KV_HTTPS, port {}: {}.", port, server.error_detail())};
+  std::string why =
+      fmt::format("{}: cannot listen on port {} of {}: {}.", variable, port, config_.bind, error.message());
+  if (error == libraft::errc::invalid_options) why = fmt::format("KV_HTTPS, port {}: {}.", port, server.error_detail());
   if (error == std::errc::address_in_use) {
-    return StartRefused{kExitConfig,
-                        fmt::format("{}: port {} is already in use on {}. Stop the other process or choose "
-                                    "another port.",
-                                    variable, port, config_.bind)};
+    why = fmt::format("{}: port {} is already in use on {}. Stop the other process or choose another port.", variable,
+                      port, config_.bind);
   }
   if (error == std::errc::address_not_available)
-    return StartRefused{kExitConfig, fmt::format("KV_BIND: {} is not an address of this machine.", config_.bind)};
-  return StartRefused{kExitConfig, fmt::format("{}: cannot listen on port {} of {}: {}.", variable, port, config_.bind,
-                                               error.message())};
+    why = fmt::format("KV_BIND: {} is not an address of this machine.", config_.bind);
+  return StartRefused{kExitConfig, why};
 }
 
 void Server::log_banner() {

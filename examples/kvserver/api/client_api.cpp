@@ -65,16 +65,10 @@ void ClientApi::install(libraft::http::HttpServer& server) {
 }
 
 std::optional<HttpReply> ClientApi::not_serving() const {
-  switch (phase_) {
-    case Phase::starting:
-      return error_reply(503, "starting",
-                         "This node is still reading its data. Nothing was changed. Retry in a moment.");
-    case Phase::serving:
-      return std::nullopt;
-    case Phase::stopping:
-      break;
-  }
-  return stopping();
+  const Phase phase = phase_;
+  if (phase == Phase::serving) return std::nullopt;
+  if (phase == Phase::stopping) return stopping();
+  return error_reply(503, "starting", "This node is still reading its data. Nothing was changed. Retry in a moment.");
 }
 
 void ClientApi::set(const HttpRequest& request, HttpAnswer answer) {
@@ -206,12 +200,9 @@ HttpReply ClientApi::write_error(std::error_code error) const {
 
 HttpReply ClientApi::read_error(std::error_code error) const {
   const libraft::Status status = node_.status();
-  if (status.state == libraft::NodeState::running) {
-    const bool is_empty = status.applied == libraft::LogIndex{} && !status.abstention.empty();
-    if (status.is_removed) return error_reply(503, "unavailable", "This node was removed. Ask another node.");
-    if (is_empty)
-      return error_reply(503, "unavailable", "This node waits for the data of its cluster. Ask another node.");
-  }
+  const bool is_empty = status.applied == libraft::LogIndex{} && !status.abstention.empty();
+  if (status.state == libraft::NodeState::running && (is_empty || status.is_removed))
+    return error_reply(503, "unavailable", "This node was removed, or waits for its data. Ask another node.");
   // A read changes nothing, so it is safe to send the client to the next leader.
   if (error == condition::redirect || error == errc::leadership_lost) return not_leader();
   if (error == errc::not_caught_up && !status.repair.empty()) {

@@ -256,7 +256,6 @@ TEST_CASE("other machines may reach any KV_BIND except 127.0.0.1, and a wildcard
   CHECK(open.is_bound_elsewhere());
   CHECK(open.advertise == "https://kv.example");
   CHECK_FALSE(open.is_hint_misleading());
-  CHECK(open.client_origins().at(0) == libraft::http::NodeUrl{"http", "kv.example", 8080});
   CHECK(config_of({{"KV_BIND", "localhost"}}).bind == "127.0.0.1");
   CHECK(error_of({{"KV_ADVERTISE", "localhost"}}) == "KV_ADVERTISE: \"localhost\" has no port. Use http://host:port.");
 }
