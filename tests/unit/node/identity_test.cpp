@@ -206,7 +206,7 @@ TEST_CASE("a follower asks an awaited voter for its handshake, also after that s
   Member& follower = world[3 - leader.id.value];
   stranger.propose("own");
   leader.propose("kept");
-  world.pass(100ms);
+  REQUIRE(world.run_until([&] { return !follower.machine->commands.empty() && !stranger.machine->commands.empty(); }));
   leader.crash();
 
   Transport* transport = nullptr;

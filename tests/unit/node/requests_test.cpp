@@ -48,6 +48,7 @@ TEST_CASE("a follower without a leader refuses linearizable reads with no_leader
 TEST_CASE("a local query waits for the first entry of the cluster, and a removed node refuses it") {
   NodeWorld world(3);
   world.create_and_start(world[1]);
+  world.run();
   const auto alone = world[1].query("", Consistency::local);
   world.pass(60s);
   CHECK(alone->error == errc::not_caught_up);

@@ -138,6 +138,7 @@ TEST_CASE("a partition separates two groups until it is healed") {
   Cluster cluster(options);
   cluster.simulation.start_all();
   const NodeId leader = cluster.elect();
+  cluster.simulation.run_for(1s);  // a local read needs a first entry
   cluster.simulation.partition({leader, NodeId{leader.value % 5 + 1}});
   CHECK(cluster.recorder.faults["network.cut"] == 12);
   cluster.simulation.run_for(10s);
