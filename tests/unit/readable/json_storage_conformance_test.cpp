@@ -38,7 +38,7 @@ TEST_CASE("json storage: conforms to Storage with a crash and a failure at each 
 TEST_CASE("json storage: recovers from every power failure during short sequences of writes") {
   libraft::testkit::CrashStateBounds bounds = libraft::test::garbling_bounds();
   bounds.garbled_sector_bytes = GENERATE(0u, 4096u);  // without garbling, each 512 bytes are kept or lost by themselves
-  bounds.second_crash_operations_max = 1;
+  if (bounds.garbled_sector_bytes != 0) bounds.second_crash_operations_max = 1;
   if (!libraft::test::is_full_run()) bounds.operations_max = 1;
   libraft::testkit::run_crash_state_conformance([](libraft::FileSystem& files) { return make_storage(files); }, bounds,
                                                 report);
