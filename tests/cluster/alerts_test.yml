@@ -103,6 +103,19 @@ tests:
           - {labels: '{alertname="LibraftPossibleDataLoss", instance="n1", severity="critical"}', value: 1}
           - {labels: '{alertname="LibraftPossibleDataLoss", instance="n2", severity="critical"}', value: 1}
 
+  - name: n2 and h2 wait for a voter after a torn write, and n3 has waited only for a moment
+    interval: 30s
+    input_series:
+      - {series: 'libraft_awaits_voter{job="kv", instance="n2", peer="n1"}', values: 1x10}
+      - {series: 'libraft_awaits_voter{job="kv", instance="n3", peer="n1"}', values: 1 stale}
+      - {series: 'libraft_awaits_voter{job="shards", instance="h2", peer="h1"}', values: 1x10}
+    promql_expr_test:
+      - eval_time: 2m
+        expr: count by (alertname, instance, peer, severity) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="LibraftWaitsForVoter", instance="n2", peer="n1", severity="critical"}', value: 1}
+          - {labels: '{alertname="LibraftWaitsForVoter", instance="h2", peer="h1", severity="critical"}', value: 1}
+
   - name: the filter of expired clients fills, until it is cleared
     interval: 30s
     input_series:

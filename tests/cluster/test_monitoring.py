@@ -15,8 +15,9 @@ ALERTS = re.findall("- alert: (.*)", (FOLDER / "alerts.yml").read_text())
 OF_NODES = {"LibraftNoLeader", "LibraftNodeFailed"}  # a host has alerts about its groups instead
 OF_HOSTS = {"LibraftGroupsWithoutLeader", "LibraftGroupsFailed", "LibraftGroupsUnhealthy", "LibraftPlacementNoLeader",
             "LibraftReplicasSetAside"}
-# The first needs TLS, the second another cluster (see test_strangers.py), and the third has a test of its own.
-SOMETIMES = {"libraft_certificate_expiry_timestamp_seconds", "libraft_stranger", "libraft_option_differs"}
+# The first needs TLS, the second another cluster (see test_strangers.py), and the others have tests of their own.
+SOMETIMES = {"libraft_certificate_expiry_timestamp_seconds", "libraft_stranger", "libraft_option_differs",
+             "libraft_awaits_voter"}
 
 
 def names_in(text):

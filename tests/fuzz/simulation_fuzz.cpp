@@ -32,6 +32,8 @@ using std::chrono::microseconds;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
+/// No operator accepts a possible loss here.
+constexpr Duration kTornWritePatience = seconds(30);
 /// Limit the time of one input.
 constexpr std::size_t kMovesMax = 200;
 constexpr TimePoint kFaultsEnd{seconds(15)};
@@ -57,6 +59,7 @@ Setup setup_of(Choices& choices) {
   options.seed = choices.byte();
   CoreOptions& core = options.core;
   core.heartbeat_interval = milliseconds(40);
+  core.torn_write_patience = kTornWritePatience;
   core.election_timeout = milliseconds(200 + 100 * (first % 4));
   core.pre_vote = (first & 0x10) == 0;
   core.check_quorum = (first & 0x20) == 0;
@@ -370,8 +373,7 @@ class Plan final : private Watcher {
     pass({});
     for (std::uint64_t i = 1; i <= kNodes; ++i) start(NodeId{i}, false);
     if (still_until_ > cluster_.now()) pass(still_until_ - cluster_.now());
-    const Duration patience = CoreOptions{}.torn_write_patience;
-    await([this] { return cluster_.leader() != NodeId{}; }, 3 * patience + seconds(20));
+    await([this] { return cluster_.leader() != NodeId{}; }, 3 * kTornWritePatience + seconds(20));
     if (cluster_.leader() == NodeId{}) violated("iL1: the healed nodes have no leader");
     await([this] { return requests_.empty(); }, seconds(5));
     if (!requests_.empty()) violated("iL2: requests never end");

@@ -13,7 +13,13 @@ namespace {
 CoreOptions patient(bool pre_vote = true) {
   CoreOptions options;
   options.pre_vote = pre_vote;
-  options.torn_write_patience = Duration::max();
+  return options;
+}
+
+/// A timer gives absent voters up.
+CoreOptions impatient(bool pre_vote = true) {
+  CoreOptions options = patient(pre_vote);
+  options.torn_write_patience = seconds(30);
   return options;
 }
 
@@ -149,8 +155,8 @@ TEST_CASE("after torn writes on all nodes, the newest log is elected within four
 }
 
 TEST_CASE("after a torn write, a node votes again when a quorum has answered for its patience") {
-  const Duration patience = CoreOptions{}.torn_write_patience;
-  CoreCluster cluster(3, {}, 1);
+  const Duration patience = impatient().torn_write_patience;
+  CoreCluster cluster(3, impatient(), 1);
   establish(cluster);
   cluster.crash(cluster.node(1));
   cluster.crash(cluster.node(3));
@@ -167,10 +173,33 @@ TEST_CASE("after a torn write, a node votes again when a quorum has answered for
   CHECK(cluster.elect());
 }
 
+TEST_CASE("after a torn write, only a person gives up a voter by default") {
+  CommittedOnTwo test({});
+  test.node(2).core->accept_loss();  // comes too early
+  test.cluster.crash(test.node(1));
+  test.cluster.damage(test.node(2), test.x.index, Evidence::suspected);
+  connect_all(test.cluster);
+  test.cluster.run_for(seconds(300));
+  REQUIRE(test.cluster.leader() == nullptr);
+  test.node(2).core->accept_loss();
+  test.cluster.run_for(seconds(20));
+  CHECK(test.cluster.leader() != nullptr);
+  CHECK(test.node(2).given_up == std::vector{NodeId{1}});
+}
+
+TEST_CASE("after a torn write, a voter that returns just after the loss was accepted still saves its entry") {
+  CommittedOnTwo test({});
+  test.lose_both_copies(Evidence::suspected);
+  test.cluster.run_for(seconds(300));
+  test.node(2).core->accept_loss();
+  test.cluster.run_for(seconds(2));
+  test.cluster.restart(test.node(1));
+  test.check_recovery();
+}
+
 TEST_CASE("after a torn write, the patience runs without the outgoing voters if a candidate has a newer log") {
   const bool is_newer = GENERATE(true, false);
-  CoreOptions options;
-  options.pre_vote = false;
+  const CoreOptions options = impatient(false);
   CoreCluster cluster(5, options, 1);
   CoreNode& node = cluster.node(2);
   const LogId last{{1}, {1}};
@@ -191,7 +220,7 @@ TEST_CASE("after a torn write, the patience runs without the outgoing voters if 
 
 TEST_CASE("after a torn write, the patience runs despite the refusals of a voter that a newer log may have demoted") {
   const bool is_newer = GENERATE(true, false);
-  CommittedOnTwo test({});
+  CommittedOnTwo test(impatient());
   test.cluster.crash(test.node(1));
   test.cluster.crash(test.node(3));
   CoreNode& node = test.node(2);
@@ -210,8 +239,7 @@ TEST_CASE("after a torn write, the patience runs despite the refusals of a voter
 
 TEST_CASE("after a torn write, an empty node takes a candidate for a quorum, because it does not campaign itself") {
   const bool is_empty = GENERATE(true, false);
-  CoreOptions options;
-  options.pre_vote = false;
+  const CoreOptions options = impatient(false);
   CoreCluster cluster(5, options, 1);
   connect(cluster, {});
   CoreNode& node = cluster.node(2);
@@ -232,7 +260,7 @@ TEST_CASE("after a torn write, an empty node takes a candidate for a quorum, bec
 TEST_CASE("after a torn write, a voter that does not campaign shows its log by its pre-votes") {
   for (const bool is_newer : {true, false}) {
     CAPTURE(is_newer);
-    CommittedOnTwo test({});
+    CommittedOnTwo test(impatient());
     test.cluster.damage(test.node(2), (is_newer ? test.before : test.x).index, Evidence::suspected);
     test.cluster.restart(test.node(1));
     test.cluster.passes = [](const Message& message) {
@@ -247,7 +275,7 @@ TEST_CASE("after a torn write, a voter that does not campaign shows its log by i
 TEST_CASE("after a torn write, a node does not wait for a disk that an empty one has replaced") {
   for (const bool is_patient : {true, false}) {
     CAPTURE(is_patient);
-    CoreCluster cluster(3, is_patient ? patient() : CoreOptions{}, 1);
+    CoreCluster cluster(3, is_patient ? patient() : impatient(), 1);
     for (CoreNode* each : cluster.nodes()) cluster.replace_disk(*each);
     establish(cluster);
     cluster.run_for(seconds(3));
@@ -282,7 +310,7 @@ TEST_CASE("after a torn write, the end of the patience does not give up a newer 
   for (const bool stays : {true, false}) {
     for (std::uint64_t seed = 1; seed <= 10; ++seed) {
       CAPTURE(stays, seed);
-      CoreCluster cluster(5, {}, seed);
+      CoreCluster cluster(5, impatient(), seed);
       establish(cluster);
       const LogId before = cluster.node(1).core->status().log_last;
       stays ? connect(cluster, {1, 2, 3}) : connect(cluster, {1, 2});  // the others cannot tell these apart
@@ -293,7 +321,7 @@ TEST_CASE("after a torn write, the end of the patience does not give up a newer 
       cluster.restart(cluster.node(1));
       for (const std::uint64_t id : {2u, 3u}) cluster.damage(cluster.node(id), before.index, Evidence::suspected);
       connect_all(cluster);
-      const Duration patience = CoreOptions{}.torn_write_patience;
+      const Duration patience = impatient().torn_write_patience;
       cluster.run_for(patience - seconds(1));
       REQUIRE(cluster.leader() == nullptr);
       if (!stays) {

@@ -71,6 +71,14 @@ groups:
           summary: "Node {{ $labels.instance }} of {{ $labels.job }} has been repairing its data for 5 minutes."
           description: "'/explain' of the node says what it waits for. Start the nodes that are down, and delete no folder. If no node has an intact copy, restore a backup or accept the loss."
 
+      - alert: LibraftWaitsForVoter
+        expr: libraft_awaits_voter == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.instance }} of {{ $labels.job }} has found a torn write, and waits for the log of {{ $labels.peer }}."
+          description: "Start that voter, because it may have the only copy of an acknowledged write. If it is lost for good, or its repair cannot end, run 'raftctl accept-loss'."
+
       - alert: LibraftNodeAbstains
         expr: libraft_abstaining == 1
         for: 10m

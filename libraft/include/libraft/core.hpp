@@ -482,6 +482,9 @@ class LIBRAFT_EXPORT Core {
   /// with a newer log, CoreOptions::torn_write_patience begins again. It has no effects.
   void note_repair(TimePoint now, NodeId node, Incarnation incarnation, LogId entry);
 
+  /// Stops waiting for absent voters after a torn write, as RaftNode::accept_loss does. It has no effects.
+  void accept_loss();
+
   /// Says that a client on `follower` waits for the entry `index`. The leader then announces its commit at once. It has
   /// no effects.
   void hurry_commit(NodeId follower, LogIndex index);

@@ -178,6 +178,9 @@ struct Status {
   /// How far the wall clock of this node is ahead of the rest of the cluster; negative if it is behind. It is zero
   /// while a majority of the voters agrees with it within 2 s, and without NodeOptions::stamps_commands.
   std::chrono::seconds clock_error = {};
+  /// The voters whose logs this node needs to see after a torn write, while it knows no leader. Start them, or see
+  /// RaftNode::accept_loss.
+  std::vector<NodeId> awaited_voters = {};
   /// The options in which followers that answer differ from this node; empty unless it leads.
   std::vector<OptionDifference> option_differences = {};
 };

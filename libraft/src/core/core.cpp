@@ -395,6 +395,10 @@ void Core::note_repair(TimePoint now, NodeId node, Incarnation incarnation, LogI
   notify(*this, now, PeerRepairing{node, incarnation, entry});
 }
 
+void Core::accept_loss() {
+  notify(*this, state_->timers.now, LossAccepted{});
+}
+
 void Core::hurry_commit(NodeId follower, LogIndex index) {
   notify(*this, state_->timers.now, CommitAwaited{follower, index});
 }

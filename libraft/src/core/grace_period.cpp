@@ -10,10 +10,12 @@ namespace {
 
 /// Voters without a leader talk at least every two election timeouts. A longer silence counts only as this many.
 constexpr int kSilentTimeoutsMax = 4;
+/// After a person has accepted the loss, each voter that runs still has the time to show a newer log.
+constexpr int kAcceptedTimeouts = 10;
 
 Duration grace_deadline(const State& state) {
   const Duration waited = state.suspicion->waited;
-  return waited + std::min(state.options.torn_write_patience, Duration::max() - waited);
+  return waited + std::min(state.suspicion->patience, Duration::max() - waited);
 }
 
 /// Returns the latest time since which a quorum has answered, or TimePoint::min().
@@ -47,6 +49,15 @@ std::vector<NodeId> voters_beyond(const State& state, LogId floor) {
 }
 
 }  // namespace
+
+void accept_loss(State& state) {
+  if (!state.suspicion) return;
+  Suspicion& suspicion = *state.suspicion;
+  suspicion.patience = std::min(suspicion.patience, kAcceptedTimeouts * state.options.election_timeout);
+  const Duration deadline = grace_deadline(state);
+  suspicion.until = std::min(suspicion.until, deadline);
+  for (auto& [node, log] : suspicion.present) log.until = std::min(log.until, deadline);
+}
 
 void renew_grace_period(State& state) {
   if (state.suspicion) state.suspicion->until = grace_deadline(state);

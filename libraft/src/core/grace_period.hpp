@@ -1,8 +1,9 @@
-// How long a node that suspects a torn write waits for the voters that are away: CoreOptions::torn_write_patience.
+// How long a node that suspects a torn write waits for the voters that are away.
 //
-// Alagappan et al. (FAST 2018, §3.4) wait for ever. Giving up trades a possible loss for availability, so the grace
-// period has a clock of its own, which runs only while a quorum answers. It begins again while a voter that is present
-// may have a newer log than any that the node knows. See docs/decisions/0024-each-write-has-its-own-pages.md.
+// By default it waits for ever, as in Alagappan et al. (FAST 2018, §3.4). Only a person, or a finite
+// CoreOptions::torn_write_patience, trades a possible loss for availability. The grace period then has a clock of its
+// own, which runs only while a quorum answers. It begins again while a voter that is present may have a newer log than
+// any that the node knows. See docs/decisions/0024-each-write-has-its-own-pages.md.
 //
 // All functions do nothing without a suspicion.
 #pragma once
@@ -11,6 +12,8 @@
 
 namespace libraft::core {
 
+/// Makes the grace period of this suspicion short. A later suspicion begins with that of the options.
+void accept_loss(State& state);
 /// Lets the grace period begin, or begin again.
 void renew_grace_period(State& state);
 /// Advances the clock of the grace period if `message` completes a quorum.

@@ -18,7 +18,7 @@ namespace libraft::core {
 /// overflow.
 inline constexpr std::uint64_t kNumberMax = std::uint64_t{1} << 62;
 
-/// Enables the rules that need more from a driver than the public events. They affect only liveness.
+/// Enables the rules that need more from a driver than the public events. Raft is safe without them.
 struct Policy {
   Duration quiescence_interval = {};            ///< see NodeOptions::sleep_interval; needs RoundEnded
   std::optional<NodeId> preferred_leader = {};  ///< see NodeOptions::preferred_leader; needs VotersAnswered
@@ -28,6 +28,9 @@ struct Policy {
   bool reports_readiness = false;
   bool omits_replies = false;  ///< the transport waits for none; see is_reply_needless()
   bool shares_log = false;     ///< with many groups, so the entries behind a snapshot are bounded in bytes too
+  /// An entry that the node knew to be committed before its start, or zero. No leader may replace it; see
+  /// Output::lost_commit.
+  LogId stored_commit = {};
   friend bool operator==(const Policy&, const Policy&) = default;
 };
 
@@ -96,13 +99,15 @@ struct Detour {
   NodeId via;  ///< zero: they take the direct way
   friend bool operator==(const Detour&, const Detour&) = default;
 };
+/// See RaftNode::accept_loss.
+struct LossAccepted {};
 /// The node gives this core up. Its transport may go on, so the peers get no other sign of that.
 struct Closing {};
 
 /// An input without Effects. Of CoreStatus, it can change only `health`.
 using Notice = std::variant<HealthChanged, PeerRepairing, CommitAwaited, SnapshotOffered, SnapshotCostChanged,
                             SnapshotPermitted, CampaignPermitted, VotersAnswered, RpcReceived, RoundEnded,
-                            PreferenceChanged, OptionsChanged, LogHeld, LogMeasured, Detour, Closing>;
+                            PreferenceChanged, OptionsChanged, LogHeld, LogMeasured, Detour, LossAccepted, Closing>;
 using Input = std::variant<Event, Notice>;
 
 /// What a step wants beyond its Effects.
@@ -117,6 +122,7 @@ struct Output {
   bool is_by_priority = false;  ///< otherwise, that node is the preferred leader
   bool needs_time = false;      ///< pass a TimeAdvanced, because a notice has made something due
   bool is_dropped = false;      ///< the core has treated the message as lost
+  LogId lost_commit = {};       ///< the leader lacks this committed entry, so the node must stop; mostly zero
 };
 
 /// If `tombstone` binds the node, `start` has at least its term.

@@ -38,7 +38,7 @@ void compare_with_others(Context& context) {
 /// Waiting brings no lost disk back. But it may have had the only other copy of an entry, so the node gives it up.
 void give_up_replaced_disks(Context& context) {
   Suspicion& suspicion = *context.state.suspicion;
-  if (context.state.options.torn_write_patience == Duration::max()) return;
+  if (suspicion.patience == Duration::max()) return;
   std::set<NodeId> lost = suspicion.replaced;
   std::erase_if(lost, [&](NodeId id) { return suspicion.heard.contains(id); });
   const std::optional<LogId> newest = newest_of_others(context.state, lost);
@@ -55,6 +55,7 @@ void begin_loss(Context& context, const LogLoss& loss) {
   if (!loss.is_suspected) return;
   Suspicion& suspicion = state.suspicion.emplace();
   suspicion.term = state.term;
+  suspicion.patience = state.options.torn_write_patience;
   // A log with an entry of a later term has all that was committed up to this one (§3.6.3).
   suspicion.needed = {LogIndex{}, Term{state.term.value + 1}};
   renew_grace_period(state);
@@ -111,6 +112,16 @@ void settle_loss(Context& context) {
     state.lost_last = {};
   }
   if (state.suspicion && state.log.last() >= state.suspicion->needed) state.suspicion.reset();
+}
+
+// Each leader of that term or a later one has a committed entry (§3.6.3), unless a majority has lost it.
+bool contradicts_stored_commit(Context& context, LogId of_leader) {
+  const Log& log = context.state.log;
+  const LogId stored = context.state.policy.stored_commit;
+  if (of_leader.index < log.start().index || !log.matches(stored)) return false;
+  const bool differs = of_leader.index <= stored.index ? !log.matches(of_leader) : of_leader.term < stored.term;
+  if (differs) context.output.lost_commit = stored;
+  return differs;
 }
 
 }  // namespace libraft::core

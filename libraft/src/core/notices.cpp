@@ -113,6 +113,7 @@ void on_notice(Context& context, const Notice& notice) {
                  [&](const LogHeld& hold) { state.snapshots.held_from = hold.from; },
                  [&](const Detour& detour) { on_detour(state, detour); },
                  [&](const LogMeasured& part) { state.log.set_data_bytes(part.after, part.last, part.data_bytes); },
+                 [&](const LossAccepted&) { accept_loss(state); },
                  [&](const Closing&) {
                    reset_gate(context);
                    if (context.leader() != nullptr) wake_followers(context);

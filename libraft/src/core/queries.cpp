@@ -25,6 +25,31 @@ bool is_in_gated_campaign(const Core& core) {
   return state_of(core).gate.phase == CampaignGate::Phase::campaigning;
 }
 
+std::vector<NodeId> awaited_voters(const Core& core) {
+  const State& state = state_of(core);
+  if (!state.suspicion) return {};
+  std::vector<NodeId> unknown;
+  std::vector<NodeId> newer;
+  for (const NodeId id : members(state.configuration())) {
+    const Peer& peer = *find(state.configuration(), id);
+    if (id == state.self || !is_voter(state.configuration(), {id, peer.incarnation})) continue;
+    const auto& logs = state.suspicion->shown;
+    const auto shown = std::ranges::find_if(logs, [&](const auto& each) { return is_same(peer, each.first); });
+    if (shown == logs.end()) {
+      unknown.push_back(id);
+    } else if (shown->second > state.log.last()) {
+      newer.push_back(id);
+    }
+  }
+  return unknown.empty() ? newer : unknown;
+}
+
+LogId commit_of_term(const Core& core) {
+  const State& state = state_of(core);
+  const LogId last{state.applying.commit, state.term};
+  return state.log.matches(last) ? last : LogId{};
+}
+
 bool is_settled_leader(const Core& core) {
   const State& state = state_of(core);
   const auto* const leader = std::get_if<Leader>(&state.role);

@@ -23,6 +23,13 @@ namespace libraft::core {
 /// Returns true if the committed configuration has reached the floor. Each later leader then takes all commands.
 [[nodiscard]] LIBRAFT_EXPORT bool is_at_floor(const Core& core);
 
+/// Returns the other voters that keep a suspicion alive: those that have not shown their logs, or else those whose logs
+/// are newer.
+[[nodiscard]] LIBRAFT_EXPORT std::vector<NodeId> awaited_voters(const Core& core);
+/// Returns the last committed entry if it is of the current term, or zero. No leader of an earlier term can reach a
+/// node that has this entry.
+[[nodiscard]] LIBRAFT_EXPORT LogId commit_of_term(const Core& core);
+
 /// Returns the founder that a message names, or zero.
 [[nodiscard]] LIBRAFT_EXPORT Incarnation founder_in(const Message& message);
 /// Returns true if the message could fill an empty log from a history that has committed an entry.

@@ -1,4 +1,5 @@
 #include "core/snapshotting.hpp"
+#include "core/lost_entries.hpp"
 
 #include "base/assert.hpp"
 #include "core/commit.hpp"
@@ -361,6 +362,7 @@ void on_install_snapshot(Context& context, const Routing& route, const InstallSn
     context.mark(Mark::snapshot_not_needed);
     return answer(context, route, last, true, request.meta.size, Rests::on_newest_write);
   }
+  if (contradicts_stored_commit(context, last)) return;
   auto& incoming = state.snapshots.incoming;
   const auto refuse = [&](Mark reason) {
     context.mark(reason);

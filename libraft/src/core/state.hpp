@@ -272,6 +272,7 @@ struct Suspicion {
   std::optional<TimePoint> named_since;  ///< when it named the first one
 
   // See grace_period.hpp.
+  Duration patience{};                    ///< the length of the grace period
   Duration waited{};                      ///< how long a quorum has answered
   Duration until{};                       ///< the node stops waiting when `waited` reaches this
   TimePoint answered = TimePoint::min();  ///< when a quorum last answered

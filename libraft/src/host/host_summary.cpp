@@ -32,6 +32,7 @@ void add_troubles(const Status& status, HostSummary& summary, std::uint64_t vote
   if (status.impairment != Impairment::none) ++summary.impairments[status.impairment];
   if (!status.repair.empty()) ++summary.repairing;
   if (!status.abstention.empty() && votes(status.identity.node)) ++summary.abstaining;
+  for (const NodeId voter : status.awaited_voters) ++summary.awaited_voters[voter];
   summary.divergences += status.divergences.size();
   if (status.state == NodeState::running && status.applied < status.commit)
     summary.entries_to_apply += status.commit.value - status.applied.value;

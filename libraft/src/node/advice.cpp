@@ -14,7 +14,14 @@ bool is_replacing(const Configuration& members, const Identity& self) {
   return voter != nullptr && !core::is_same(*voter, {self.node, self.incarnation});
 }
 
-std::string abstention_of(const CoreStatus& status, const Configuration& members, const Identity& self) {
+std::string names_of(const std::vector<NodeId>& nodes) {
+  std::string names;
+  for (const NodeId id : nodes) names += fmt::format("{}node {}", names.empty() ? "" : " and ", id.value);
+  return names;
+}
+
+std::string abstention_of(const CoreStatus& status, const Configuration& members, const Identity& self,
+                          const std::vector<NodeId>& awaited) {
   if (status.loss.last != LogId{}) {
     return fmt::format(
         "this node has lost log entries: it had entry {} of term {}, and its log ends with entry {}. It votes only for "
@@ -22,10 +29,10 @@ std::string abstention_of(const CoreStatus& status, const Configuration& members
         status.loss.last.index.value, status.loss.last.term.value, status.log_last.index.value);
   }
   if (status.loss.is_suspected) {
-    return "the log of this node ended in a torn write, which may have destroyed acknowledged entries. The node "
-           "abstains until a leader has checked its log, all other voters have answered, or a "
-           "quorum has answered for the grace period (torn_write_patience). It also waits for a voter that shows or "
-           "repairs a newer log";
+    return fmt::format(
+        "the log of this node ended in a torn write, which may have destroyed acknowledged entries. The node abstains "
+        "until a leader has checked its log, or it has caught up with the log of {}. {}",
+        awaited.empty() ? "each other voter" : names_of(awaited), kLossAdvice);
   }
   if (status.awaits_cluster) {
     return "this node has no data, and its cluster exists already. It bootstraps no other, and waits for the leader";

@@ -7,13 +7,22 @@
 #include <libraft/transport.hpp>
 
 #include <string>
+#include <string_view>
+#include <vector>
 
 namespace libraft::node {
 
 /// Returns true if the configuration has recorded another incarnation for this voter.
 [[nodiscard]] bool is_replacing(const Configuration& members, const Identity& self);
-/// Returns Status::abstention.
-[[nodiscard]] std::string abstention_of(const CoreStatus& status, const Configuration& members, const Identity& self);
+/// What to do about Status::awaited_voters.
+inline constexpr std::string_view kLossAdvice =
+    "Start each voter that is down. If one is lost for good, `raftctl accept-loss` gives up the writes that only it "
+    "has";
+/// Returns a text such as "node 1 and node 3".
+[[nodiscard]] std::string names_of(const std::vector<NodeId>& nodes);
+/// Returns Status::abstention. See core::awaited_voters() for `awaited`.
+[[nodiscard]] std::string abstention_of(const CoreStatus& status, const Configuration& members, const Identity& self,
+                                        const std::vector<NodeId>& awaited);
 /// Returns Status::founding_risk.
 [[nodiscard]] std::string founding_risk_of(const NodeOptions& options, const Configuration& members);
 

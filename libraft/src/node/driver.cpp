@@ -90,6 +90,13 @@ void Driver::on_options_changed(const LiveOptions& change) {
   deliver(core::OptionsChanged{change});
 }
 
+void Driver::accept_loss() {
+  if (!status().loss.is_suspected) return;
+  if (!std::exchange(is_loss_accepted_, true))
+    services_.reporter.log(LogLevel::warning, "an administrator accepts the possible loss after the torn write");
+  deliver(core::LossAccepted{});
+}
+
 void Driver::on_time(TimePoint now) {
   if (is_closed_) return;
   // Watches without a deadline of their own need a look now and then.
@@ -209,8 +216,11 @@ void Driver::step(protocol::Input& input) {
           protocol_.step(now_, input, effects, output, [this] { return services_.read_clocks(); })) {
     const CoreStatus& before = protocol_.status_before();
     if (listener_ != nullptr)
-      listener_->on_core_step({*event, effects, before, status(), services_.budget != nullptr, services_.tombstone});
+      listener_->on_core_step(
+          {*event, effects, before, status(), services_.budget != nullptr, services_.tombstone, is_loss_accepted_});
     services_.reporter.on_step(*event, effects, before, status());
+    if (status().loss.is_suspected && status().term != before.term && !status().leader)
+      services_.reporter.on_awaiting(core::awaited_voters(core()));
     const bool is_local = std::holds_alternative<Persisted>(*event) || std::holds_alternative<EntriesApplied>(*event);
     if (!is_local || !effects.messages.empty() || effects.persist || before.role != status().role) ++progress_revision_;
     is_round_full_ = is_round_full_ || !is_bookkeeping(*event, effects);
@@ -270,6 +280,7 @@ void Driver::describe(RoundStatus& status) const {
   status.progress_revision = progress_revision_;
   status.clock_error = protocol_.profiles().clock_error();
   status.is_quiescent = core::is_quiescent(core());
+  status.awaited_voters = core::awaited_voters(core());
   subsystems_.each([&](const auto& subsystem) { subsystem.describe(status); });
 }
 

@@ -39,7 +39,8 @@ std::size_t charged_bytes(const Request& request) {
 
 bool must_not_be_refused(const Request& request) {
   if (const auto* submission = std::get_if<SubmitRequest>(&request)) return submission->call.waits_for_room();
-  return is_one_of<StartRequest, StopRequest, AbortRequest, PlacementRequest, OptionsRequest, PauseRequest>(request);
+  return is_one_of<StartRequest, StopRequest, AbortRequest, PlacementRequest, OptionsRequest, PauseRequest,
+                   AcceptLossRequest>(request);
 }
 
 void Inbox::receive(std::span<Message> messages) {

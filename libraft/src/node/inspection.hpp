@@ -66,6 +66,7 @@ struct CoreStep {
   const CoreStatus& after;
   bool omits_replies = false;  ///< see core::Policy
   core::Tombstone tombstone = {};
+  bool is_loss_accepted = false;  ///< RaftNode::accept_loss was called for this core
 };
 
 /// Observes each step of a core, on the protocol lane. Must not throw.

@@ -2,6 +2,7 @@
 
 #include "base/index_bump.hpp"
 #include "base/printable.hpp"
+#include "node/advice.hpp"
 
 #include <libraft/error.hpp>
 
@@ -35,6 +36,7 @@ void Reporter::on_state(NodeState state) {
 
 void Reporter::on_recovered(const CoreStatus& status, const Identity& identity) {
   recovered_ = status.log_last.index;
+  awaited_.clear();
   if (status.founder != founder_) commit_ = {};
   log(LogLevel::info,
       "recovered node {} of cluster {:016x} in term {}: the log has entries {} to {}, the newest snapshot covers {}, "
@@ -120,14 +122,18 @@ void Reporter::on_step(const Event& event, const Effects& effects, const CoreSta
   on_leader(before, after);
 }
 
+void Reporter::on_awaiting(std::vector<NodeId> voters) {
+  if (voters.empty() || voters == awaited_) return;
+  awaited_ = std::move(voters);
+  log(LogLevel::warning, "after a torn write, this node waits for the log of {}. {}", names_of(awaited_), kLossAdvice);
+}
+
 void Reporter::on_given_up(const std::vector<NodeId>& voters) {
-  std::string names;
-  for (const NodeId id : voters) names += fmt::format("{}node {}", names.empty() ? "" : " and ", id.value);
   ++metrics_.possible_losses;
   log(LogLevel::error,
       "possible data loss: this node has given up waiting for the log of {}. A torn write may have destroyed entries "
       "here that only such a log still has. Copy the data folder of each such node before you start it again",
-      names);
+      names_of(voters));
 }
 
 void Reporter::on_copy_given_up(NodeId peer, LogId entry) {
@@ -207,10 +213,10 @@ void Reporter::on_truncated(const PersistBatch& batch, LogId last) {
   if (batch.publish) {
     log(LogLevel::info, "replaced entries {} to {} by the snapshot of the leader", from.value, last.index.value);
   } else if (!is_known_lost && from <= recovered_) {
-    // The commit index is not stored.
+    // The stored commit index may be old.
     log(LogLevel::warning,
-        "replaced entries {} to {}, from before the start of this node, by those of the leader. They were never "
-        "committed, unless another node has reported a possible data loss",
+        "replaced entries {} to {}, from before the start of this node, by those of the leader. This node has "
+        "no record that they were committed",
         from.value, last.index.value);
   } else if (!is_known_lost) {
     log(LogLevel::info, "replaced entries {} to {}, which were never committed, by those of the leader", from.value,

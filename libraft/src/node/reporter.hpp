@@ -40,6 +40,8 @@ class Reporter {
   bool on_committed_dropped(LogIndex from);
   /// The node no longer tells `peer`, which needs an intact copy of `entry`, that a torn write may have destroyed one.
   void on_copy_given_up(NodeId peer, LogId entry);
+  /// An election has begun while the node waits for the logs of `voters`. Says so if they have changed.
+  void on_awaiting(std::vector<NodeId> voters);
   void on_members(const ConfigurationAt& configuration);
   void on_snapshot_taken(LogId last);
   void on_snapshot_installed(LogId last);
@@ -79,6 +81,7 @@ class Reporter {
   LogIndex commit_;                // unlike that of the core, it outlasts a repair
   LogIndex recovered_;             // the entries up to here were in the log at the start
   std::set<Incarnation> refused_;  // each is logged once
+  std::vector<NodeId> awaited_;    // as the log last named them
 };
 
 }  // namespace libraft::node

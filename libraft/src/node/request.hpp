@@ -51,6 +51,10 @@ struct OptionsRequest {
   std::string* reason = nullptr;
   Completion<> done;
 };
+/// See RaftNode::accept_loss().
+struct AcceptLossRequest {
+  Completion<> done;
+};
 /// See Node::probe_snapshots().
 struct SnapshotProbeRequest {
   Completion<> done;
@@ -142,10 +146,11 @@ struct VerifyRequest {
   Completion<Verification> done;
 };
 
-using Request = std::variant<StartRequest, StopRequest, ProposeRequest, ReadIndexRequest, QueryRequest,
-                             WaitAppliedRequest, WaitLeaderRequest, TransferRequest, ChangeRequest, SnapshotRequest,
-                             BackupRequest, SubmitRequest, AbortRequest, VerifyRequest, PlacementRequest, UpdateRequest,
-                             OptionsRequest, HoldRequest, FeedRequest, PauseRequest, SnapshotProbeRequest>;
+using Request =
+    std::variant<StartRequest, StopRequest, ProposeRequest, ReadIndexRequest, QueryRequest, WaitAppliedRequest,
+                 WaitLeaderRequest, TransferRequest, ChangeRequest, SnapshotRequest, BackupRequest, SubmitRequest,
+                 AbortRequest, VerifyRequest, PlacementRequest, UpdateRequest, OptionsRequest, HoldRequest, FeedRequest,
+                 PauseRequest, SnapshotProbeRequest, AcceptLossRequest>;
 
 template <class... Kinds>
 [[nodiscard]] bool is_one_of(const Request& request) {

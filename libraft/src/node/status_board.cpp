@@ -33,6 +33,7 @@ void StatusBoard::note_repair(std::string repair, const protocol::RepairPlan* pl
   round_.revision = 0;
   round_.followers.clear();
   round_.silent.clear();
+  round_.awaited_voters.clear();
   round_.impairment = Impairment::none;
   round_.is_quiescent = false;
   if (plan == nullptr) return;
@@ -78,7 +79,9 @@ Status StatusBoard::status() const {
     status.leader = core_.leader;
     status.progress = round_.followers;
     status.repair = repair_;
-    if (repair_.empty()) status.abstention = abstention_of(core_, members_.value, life_.identity);
+    if (repair_.empty())
+      status.abstention = abstention_of(core_, members_.value, life_.identity, round_.awaited_voters);
+    if (!core_.leader) status.awaited_voters = round_.awaited_voters;
     status.founding_risk = round_.founding_risk;
     status.stranger = round_.stranger;
     status.clock_error = round_.clock_error;

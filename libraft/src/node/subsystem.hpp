@@ -80,6 +80,7 @@ struct RoundStatus {
   std::vector<PeerProgress> followers;
   std::vector<Peer> moved;
   std::vector<NodeId> silent;
+  std::vector<NodeId> awaited_voters;
   std::vector<Divergence> divergences;
   std::string founding_risk;
   std::optional<NodeId> stranger;

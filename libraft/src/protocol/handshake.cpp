@@ -239,6 +239,7 @@ void Handshake::on_step(const Context& context, const Event& event, const CoreSt
   if (founder != Incarnation{} && std::exchange(metadata_.founder, founder) != founder) store(context);
   if (metadata_.suspects_loss && !context.status.loss.is_suspected) end_suspicion(context);
   if (context.status.commit != before.commit) follow_members(context);
+  if (commit_store_delay_ != Duration::max()) follow_commit(context, before);
 
   const LogId members_at = context.core.configuration().at;
   const auto* const peer = std::get_if<PeerChanged>(&event);
@@ -266,6 +267,15 @@ void Handshake::follow_members(const Context& context) {
   if (committed.at.index < known.at.index && committed.value.founder == known.value.founder) return;
   known = committed;
   store(context);
+}
+
+/// The commit index need not be stored (§3.8). It only lets the node notice that a majority has lost an entry.
+void Handshake::follow_commit(const Context& context, const CoreStatus& before) {
+  if (context.status.commit != before.commit) store_commit_at_ = context.now + commit_store_delay_;
+  if (context.now < store_commit_at_) return;
+  store_commit_at_ = kNever;
+  const LogId committed = core::commit_of_term(context.core);
+  if (committed != LogId{} && std::exchange(metadata_.commit, committed) != committed) store(context);
 }
 
 void Handshake::set_plain_snapshot(const Context& context, std::uint64_t digest) {

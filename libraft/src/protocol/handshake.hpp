@@ -53,6 +53,8 @@ class Handshake {
   /// Asks the sender of a request at once if it has not answered, because it has probably started after this node.
   void ask_latecomer(const Context& context, NodeId peer);
   void allow(AllowedHistory history) { allowed_ = history; }
+  /// See base::Limits::commit_store_delay.
+  void store_commit_after(Duration delay) { commit_store_delay_ = delay; }
   /// See Metadata::plain_snapshot. Ignores zero.
   void set_plain_snapshot(const Context& context, std::uint64_t digest);
   [[nodiscard]] const Metadata& metadata() const { return metadata_; }
@@ -74,6 +76,7 @@ class Handshake {
   bool ask_round(const Context& context) const;
   void end_suspicion(const Context& context);
   void follow_members(const Context& context);
+  void follow_commit(const Context& context, const CoreStatus& before);
   void store(const Context& context) const;
 
   Metadata metadata_;
@@ -92,6 +95,8 @@ class Handshake {
   TimePoint next_round_at_;
   Duration pause_;
   TimePoint ask_silent_at_;
+  Duration commit_store_delay_ = Duration::max();
+  TimePoint store_commit_at_ = kNever;  // wakes nobody: the next step after it stores
 };
 
 }  // namespace libraft::protocol

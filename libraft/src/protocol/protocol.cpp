@@ -6,6 +6,10 @@
 #include "core/queries.hpp"
 #include "core/strangers.hpp"
 
+#include <libraft/error.hpp>
+
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <type_traits>
 #include <utility>
@@ -35,6 +39,14 @@ void pass_on(const core::Output& wanted, Output& out) {
             wanted.is_by_priority ? "which has a higher priority" : "the preferred leader");
     out.actions.emplace_back(HandOver{*wanted.handover});
   }
+  if (const LogId lost = wanted.lost_commit; lost != LogId{}) {
+    out.actions.emplace_back(Failure{
+        errc::invariant_violated,
+        fmt::format("data loss: the leader lacks entry {} of term {}, which this node knows to be committed. This "
+                    "node keeps its data, which may be the only copy. To go on without that entry, move the data of "
+                    "this node aside, and start it empty",
+                    lost.index.value, lost.term.value)});
+  }
   if (wanted.needs_time) out.events.emplace_back(TimeAdvanced{});
 }
 
@@ -45,7 +57,7 @@ Protocol::Protocol(const NodeOptions& options, const CoreStart& start, Setup set
       self_(start.recovered.identity),
       core_(core::make_core({options.core, setup.limits}, start,
                             {options.sleep_interval, options.preferred_leader, setup.gates_campaigns, true,
-                             setup.omits_replies, setup.shares_log},
+                             setup.omits_replies, setup.shares_log, setup.metadata.commit},
                             setup.tombstone)),
       status_(core_.status()),
       awaits_voters_(core::awaits_voters(core_)),
@@ -57,6 +69,8 @@ Protocol::Protocol(const NodeOptions& options, const CoreStart& start, Setup set
       addresses_(self_.node, options.bootstrap.value_or(Configuration{})),
       comparison_(setup.origin, setup.rpc_bytes_max, start.now) {
   handshake_.allow(setup.allowed_history);
+  // The groups of a shared log would double their writes.
+  if (!setup.shares_log) handshake_.store_commit_after(setup.limits.commit_store_delay);
   follow_members();
 }
 
@@ -102,6 +116,7 @@ const Event* Protocol::step_core(const Context& context, core::Input& input, Eff
   if (event == nullptr) {
     auto* const round = std::get_if<core::RoundEnded>(&std::get<core::Notice>(input));
     if (round != nullptr && !is_idle()) round->is_busy = true;
+    if (std::holds_alternative<core::LossAccepted>(std::get<core::Notice>(input))) repair_source_.accept_loss();
   } else if (const auto* received = std::get_if<MessageReceived>(event)) {
     if (!on_message(context, received->message)) return nullptr;
   } else if (const auto* changed = std::get_if<PeerChanged>(event)) {

@@ -5,6 +5,7 @@
 
 #include <libraft/storage/shared_log.hpp>
 
+#include <string>
 #include <vector>
 
 namespace libraft::test::patience {
@@ -14,9 +15,9 @@ constexpr Duration kPatience = 10s;
 
 /// A bare majority has committed "paid", and only `holder` still has it. No node runs.
 struct LastCopy {
-  LastCopy(std::uint64_t voters, bool is_shared)
-      : world(voters, [](base::NodeSettings& options) {
-          options.core.torn_write_patience = kPatience;
+  LastCopy(std::uint64_t voters, bool is_shared, Duration patience = kPatience)
+      : world(voters, [patience](base::NodeSettings& options) {
+          options.core.torn_write_patience = patience;
           options.core.trailing_entries = options.core.trailing_entries_for_followers_max = 0;
           options.snapshot_chunk_bytes = 1;
         }) {
@@ -110,6 +111,35 @@ TEST_CASE("the patience after a torn write does not run while the voter with the
   test.world.stop_all();
 }
 
+TEST_CASE("by default, a node names the voter that it waits for, until that returns or a person accepts the loss") {
+  const bool is_shared = GENERATE(false, true);
+  const bool returns = GENERATE(false, true);
+  CAPTURE(is_shared, returns);
+  LastCopy test(3, is_shared, CoreOptions{}.torn_write_patience);
+  Member& torn = *test.torn.front();
+  test.boot(test.torn);
+  torn.node->accept_loss();
+  test.world.run();
+  test.world.restart(torn);  // ends the acceptance
+  test.boot(test.behind);
+  test.world.pass(120s);
+  const std::string holder = "the log of node " + std::to_string(test.holder->id.value) + ".";
+  REQUIRE(test.world.leader() == nullptr);
+  CHECK(torn.status().awaited_voters == std::vector{test.holder->id});
+  CHECK(mentions(torn.status().abstention, holder));
+  CHECK(torn.logger->count("waits for " + holder) == 1);
+  if (returns) {
+    test.boot({test.holder});
+    test.check_nothing_lost();
+  } else {
+    torn.node->accept_loss();
+    test.world.pass(20s);
+    test.world.write({"later"});
+    CHECK(torn.node->metrics().possible_losses == 1);
+  }
+  CHECK(torn.status().awaited_voters.empty());
+}
+
 TEST_CASE("a node that gives up a voter reports a possible loss, and that voter reports what it drops") {
   const bool is_shared = GENERATE(false, true);
   LastCopy test(3, is_shared);
@@ -126,8 +156,16 @@ TEST_CASE("a node that gives up a voter reports a possible loss, and that voter 
   CHECK(test.holder->logger->count("from before the start of this node") == 1);
 }
 
-TEST_CASE("a node says so when it drops an entry that it knew to be committed") {
-  WalWorld world(3, [](NodeOptions& options) { options.core.torn_write_patience = kPatience; });
+TEST_CASE("a node keeps an entry that it knew to be committed, and fails") {
+  const int way = GENERATE(0, 1, 2);
+  const bool restarts = way != 0;
+  const bool gets_snapshot = way == 2;
+  CAPTURE(restarts, gets_snapshot);
+  WalWorld world(3, [](base::NodeSettings& options) {
+    options.core.torn_write_patience = kPatience;
+    options.core.trailing_entries = options.core.trailing_entries_for_followers_max = 0;
+    options.commit_store_delay = 200ms;
+  });
   Member& holder = world.start();
   world.write({"first"});
   Member& behind = world.follower_of(holder);
@@ -143,10 +181,23 @@ TEST_CASE("a node says so when it drops an entry that it knew to be committed") 
   world.create_and_start(torn);
   world.create_and_start(behind);
   world.pass(2 * kPatience);
+  const LogId last = holder.status().log_last;
+  if (gets_snapshot) {
+    for (Member* const member : {&torn, &behind}) member->snapshot();
+    world.pass(1s);
+    REQUIRE(behind.status().log_start.index == last.index);
+  }
   world.write({"later"});
   world.network.reconnect(holder.id);
-  REQUIRE(world.run_until([&] { return holder.status().failure.has_value(); }));
-  CHECK(mentions(holder.status().failure->reason, "committed"));
+  for (int start = 0; start < (restarts ? 2 : 1); ++start) {
+    if (restarts) {
+      holder.crash();
+      world.create_and_start(holder);
+    }
+    REQUIRE(world.run_until([&] { return holder.status().failure.has_value(); }));
+    CHECK(mentions(holder.status().failure->reason, restarts ? "knows to be committed" : "committed"));
+    CHECK(holder.status().log_last == last);
+  }
 }
 
 TEST_CASE("a node reports no loss when a snapshot replaces its short log, also after a repair") {

@@ -132,6 +132,7 @@ TEST_CASE("a node with a torn write waits for a voter that repairs a newer log")
   world.pass(15s);
   CHECK(world.leader() == nullptr);
   world.network.reconnect(leader.id);
+  torn.node->accept_loss();  // of "stranded", which it may have had
   CHECK(world.all_reach(three_commands()));
 }
 

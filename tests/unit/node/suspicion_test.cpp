@@ -2,6 +2,8 @@
 #include "support/forwarding_storage.hpp"
 #include "wal_world.hpp"
 
+#include <vector>
+
 namespace libraft::test {
 namespace {
 
@@ -37,11 +39,10 @@ TEST_CASE("a node withholds its vote after a torn write until it has caught up, 
   follower.crash();
   world.write({"b"});
   start_torn(world, follower);
-  const std::string abstention = follower.status().abstention;
-  REQUIRE_FALSE(abstention.empty());
+  REQUIRE(mentions(follower.status().abstention, "torn write"));
 
   world.restart(follower);
-  CHECK(follower.status().abstention == abstention);
+  CHECK(mentions(follower.status().abstention, "torn write"));
   world.pass(3s);
   CHECK(follower.status().abstention.empty());
   world.restart(follower);
@@ -68,7 +69,7 @@ TEST_CASE("a repair that drops an entry of the node's own term ends the suspicio
   CHECK(world.all_reach({"a"}));
 }
 
-TEST_CASE("a suspicion outlasts the drop of an older entry, and delays the repair of a peer for the patience") {
+TEST_CASE("a suspicion outlasts the drop of an older entry, and delays the repair of a peer until a person accepts") {
   WalWorld world(3);
   const auto strand = [&world](Member& leader, const char* command) {
     world.network.disconnect(leader.id);
@@ -95,15 +96,16 @@ TEST_CASE("a suspicion outlasts the drop of an older entry, and delays the repai
   world.flip(torn, ".wal", "stranded");
   world.flip(newer, ".wal", "also lost");
 
-  const Duration patience = torn.options.core.torn_write_patience;
   world.create_and_start(torn);
-  world.pass(2 * patience);
   world.create_and_start(newer);
   world.create_and_start(intact);
   REQUIRE(world.run_until([&] { return torn.node->metrics().repairs == 1 && torn.status().repair.empty(); }));
+  world.pass(60s);
   CHECK_FALSE(torn.status().abstention.empty());
   CHECK_FALSE(newer.status().repair.empty());
-  CHECK(world.run_until([&] { return newer.status().repair.empty(); }, patience + 10s));
+  CHECK(torn.status().awaited_voters == std::vector{newer.id});
+  torn.node->accept_loss();
+  CHECK(world.run_until([&] { return newer.status().repair.empty(); }, 10s));
   CHECK(torn.logger->count("finds no intact copy") == 1);
   CHECK(world.all_reach({"a"}));
 }

@@ -51,7 +51,7 @@ class AdminPages::Impl {
     admin::Body body = admin::Body::none;
     const char* parameters = "group, cluster";  ///< of the query; a GET may have any
   };
-  static constexpr std::size_t kPages = 20;
+  static constexpr std::size_t kPages = 21;
   static const std::array<Page, kPages> pages;
 
   [[nodiscard]] HttpReply answer(const Page& page, const HttpRequest& request) const {
@@ -185,6 +185,10 @@ class AdminPages::Impl {
     }
     return error_reply(503, "unavailable", "The replicas were not compared: " + result.error().message() + ".");
   }
+  [[nodiscard]] HttpReply accept_loss(const HttpRequest&) const {
+    node_.accept_loss();
+    return http::json_reply(200, R"({"ok":true})");
+  }
   [[nodiscard]] HttpReply forget_clients(const HttpRequest&) const {
     const auto done = node_.forget_expired_clients(options_.timeout);
     if (!done) return error_reply(done.error());
@@ -231,6 +235,7 @@ const std::array<AdminPages::Impl::Page, AdminPages::Impl::kPages> AdminPages::I
     {"POST", "/raft/snapshot", &Impl::snapshot},
     {"POST", "/raft/verify", &Impl::verify},
     {"POST", "/raft/forget-clients", &Impl::forget_clients},
+    {"POST", "/raft/accept-loss", &Impl::accept_loss},
     {"POST", "/raft/backup", &Impl::begin_backup, admin::Body::none, "consistency, group, cluster"},
     {"POST", "/raft/backup/piece", &Impl::backup_piece, admin::Body::none, "id, offset, group, cluster"},
     {"DELETE", "/raft/backup", &Impl::end_backup, admin::Body::none, "id, group, cluster"},

@@ -88,6 +88,12 @@ std::string HostJson::summary(GroupId after, std::uint64_t limit) const {
   for (const auto& [node, groups] : summary.leaders) out.member(labels_.text(node), groups);
   out.end_object();
   write_hosts(out, summary);
+  if (!summary.awaited_voters.empty()) {
+    out.key("awaitedVoters").begin_array();
+    for (const auto& [host, groups] : summary.awaited_voters)
+      out.begin_object().member("id", labels_.text(host)).member("groups", groups).end_object();
+    out.end_array();
+  }
   const auto unhealthy = summary.unhealthy == 0 ? std::vector<UnhealthyGroup>() : host_.unhealthy();
   out.member("unhealthy", unhealthy.size()).key("unhealthyGroups").begin_array();
   std::uint64_t listed = 0;

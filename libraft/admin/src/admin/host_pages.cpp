@@ -43,7 +43,8 @@ class HostPages::Impl {
     if (path.starts_with(admin::PlacementPages::kStatusPath)) return placement_.answer(request);
     if (path.starts_with(admin::SetAsidePages::kListPath)) return set_aside_.answer(request);
     if (request.query.contains("group")) return answer_for_group(request);
-    if (path == "/raft/options" || path == "/raft/attributes") return answer_for_all_groups(request);
+    if (path == "/raft/options" || path == "/raft/attributes" || path == "/raft/accept-loss")
+      return answer_for_all_groups(request);
     if (path != "/ui" && !admin::is_probe(path)) {
       if (!path.starts_with("/raft/") && path != "/explain") return admin::no_page_reply(false);
       return http::error_reply(400, "needs_group", "This node hosts many groups. Name one, as in ?group=1.");
@@ -154,7 +155,13 @@ class HostPages::Impl {
   }
 
   [[nodiscard]] Reply change_all_groups(const Request& request) const {
-    if (auto refused = admin::refusal_of_unknown(request, "group", admin::Body::fields)) return *std::move(refused);
+    const bool accepts_loss = request.path == "/raft/accept-loss";
+    const admin::Body body = accepts_loss ? admin::Body::none : admin::Body::fields;
+    if (auto refused = admin::refusal_of_unknown(request, "group", body)) return *std::move(refused);
+    if (accepts_loss) {
+      host_.accept_loss();
+      return http::json_reply(200, R"({"ok":true})");
+    }
     if (request.path == "/raft/attributes") return admin::update_member(host_, labels_, options_, request);
     return admin::change_options(
         request, [this](const LiveOptions& change, std::string* reason) { return host_.set_options(change, reason); },

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <iterator>
 #include <optional>
+#include <ranges>
 #include <string_view>
 
 namespace libraft::admin {
@@ -127,6 +128,13 @@ void write_condition(Text& out, const Condition& condition) {
 void write_stranger(Text& out, NodeId stranger, const Labels& labels) {
   out.begin("stranger", "1 while this node or host meets that one of another cluster with the same id.", "gauge");
   out.labelled("stranger", "peer", labels.text(stranger), 1);
+}
+
+void write_awaited(Text& out, const auto& voters, const Labels& labels) {
+  if (voters.empty()) return;
+  out.begin("awaits_voter", "1 while there is no leader, and a torn write makes the node wait for that voter.",
+            "gauge");
+  for (const NodeId voter : voters) out.labelled("awaits_voter", "peer", labels.text(voter), 1);
 }
 
 void write_disagreements(Text& out, std::chrono::seconds clock_error, const std::vector<OptionDifference>& differences,
@@ -250,6 +258,7 @@ void write_counters(Text& out, const Metrics& metrics) {
 std::string metrics_text(const Status& status, const Metrics& metrics, const Labels& labels) {
   Text out;
   write_state(out, status);
+  write_awaited(out, status.awaited_voters, labels);
   if (status.stranger) write_stranger(out, *status.stranger, labels);
   write_disagreements(out, status.clock_error, status.option_differences, labels);
   write_followers(out, status, labels);
@@ -272,6 +281,7 @@ std::string metrics_text(const HostSummary& summary, const Labels& labels) {
   out.gauge("set_aside_bytes", "The size of the replicas that are set aside.", summary.set_aside_bytes);
   out.gauge("rival_placement", "1 while another host has a placement with an unrelated history.",
             summary.rival.empty() ? 0 : 1);
+  write_awaited(out, std::views::keys(summary.awaited_voters), labels);
   if (summary.stranger) write_stranger(out, summary.stranger->host, labels);
   if (!summary.placement_voters.empty()) {
     out.gauge("placement_has_leader", "1 if the host knows the leader of the placement group.",

@@ -196,6 +196,11 @@ std::string status_json(const Status& status, const Metrics& metrics, const Labe
   if (status.failure) out.bytes("failure", status.failure->reason);
   if (!status.repair.empty()) out.bytes("repair", status.repair);
   if (!status.abstention.empty()) out.bytes("abstention", status.abstention);
+  if (!status.awaited_voters.empty()) {
+    out.key("awaitedVoters").begin_array();
+    for (const NodeId voter : status.awaited_voters) out.begin_object().member("id", labels.text(voter)).end_object();
+    out.end_array();
+  }
   if (status.impairment != Impairment::none) out.member("impairment", to_string(status.impairment));
   if (status.stranger) out.member("stranger", labels.text(*status.stranger));
   write_disagreements(out, status.clock_error, status.option_differences, labels);

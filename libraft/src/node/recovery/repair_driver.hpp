@@ -52,6 +52,7 @@ class RepairDriver {
   [[nodiscard]] TimePoint next_deadline() const { return stop_.requested() ? kNever : repair_.next_deadline(); }
   /// Call it when the BudgetLink reports a change.
   void on_permits_changed() { supplier_.resume(); }
+  void accept_loss() { repair_.accept_loss(); }
   [[nodiscard]] PermitsHeld permits_held() const { return {.transfers = supplier_.sending()}; }
 
   [[nodiscard]] const protocol::Repair& repair() const { return repair_; }

@@ -75,6 +75,8 @@ class Repair {
   void on_supplied(const Context& context, const Routing& route, rpc::Body reply) const;
   /// Call it if the stored snapshot is no placeholder. A peer that chose one of those would never get a state.
   void offer_snapshot() { offers_snapshot_ = true; }
+  /// See RaftNode::accept_loss.
+  void accept_loss() { source_.accept_loss(); }
 
   [[nodiscard]] const RepairPlan& plan() const { return plan_; }
   /// The members that the repair asks.

@@ -85,7 +85,7 @@ bool RepairSource::loses_patience(const CoreOptions& options, TimePoint now, Nod
   if (search.entry != wanted.anchor) search = {wanted.anchor, now, {}};
   search.length +=
       std::min(now - std::exchange(search.asked_at, now), kSearchPauseTimeoutsMax * options.election_timeout);
-  is_patient_ = search.length < options.torn_write_patience;
+  is_patient_ = !is_loss_accepted_ && search.length < options.torn_write_patience;
   return !is_patient_;
 }
 

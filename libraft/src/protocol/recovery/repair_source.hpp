@@ -31,6 +31,8 @@ class RepairSource {
   void on_found(const Context& context, const FindSnapshot& found);
   /// Sends the result of a SupplyEntries or SupplySnapshot.
   static void on_supplied(const Context& context, const Routing& route, rpc::Body reply);
+  /// Ends the patience with the next request for an entry that a torn write may have destroyed.
+  void accept_loss() { is_loss_accepted_ = true; }
 
   // A node under repair has no core, and calls these two itself, in this order.
 
@@ -53,6 +55,7 @@ class RepairSource {
 
   std::map<NodeId, Search> searches_;
   bool is_patient_ = true;
+  bool is_loss_accepted_ = false;
 };
 
 }  // namespace libraft::protocol

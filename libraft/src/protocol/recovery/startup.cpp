@@ -73,6 +73,7 @@ WriteBatch join_older_cluster(RecoveredState& state, Metadata& metadata, const R
   state.configurations.resize(1);
   metadata.founder = revelation.founder;
   metadata.members = {};
+  metadata.commit = {};
   WriteBatch batch;
   batch.truncate_from = LogIndex{1};
   return batch;

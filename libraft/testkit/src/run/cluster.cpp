@@ -78,6 +78,7 @@ Cluster::Cluster(const Service& service, const Settings& settings, Cluster* firs
       has_disks_(!service.memory),
       can_salvage_(has_disks_ && is_salvageable(service.storage)),
       patience_(settings.simulation.core.torn_write_patience),
+      accepts_losses_(settings.accepts_losses),
       simulation_(has_disks_
                       ? Simulation(
                             options_of(settings), [this](NodeId id) { return make_machine(id); }, service.storage)
@@ -89,6 +90,7 @@ Cluster::Cluster(const Service& service, const Settings& settings, Cluster* firs
   }
   if (first != nullptr) add_group(first->simulation_, simulation_, group);
   set_limits(simulation_, settings.limits_of);
+  if (accepts_losses_) simulation_.at(simulation_.now() + patience_ / 4, [this] { accept_losses(); });
   if (first != nullptr) return;
   if (settings.hosts) make_hosts(simulation_, *settings.hosts);
   simulation_.set_network(settings.links);
@@ -105,6 +107,16 @@ Cluster::Cluster(const Service& service, const Settings& settings, Cluster* firs
       disk_of(simulation_, id).files().set_block_bytes(8192);
     }
   }
+}
+
+void Cluster::accept_losses() {
+  if (!accepts_losses_) return;
+  for (const NodeId id : ids_) {
+    if (!is_up(id)) continue;
+    const Status status = simulation_.status(id);
+    if (!status.leader && !(status.abstention.empty() && status.repair.empty())) node_of(simulation_, id).accept_loss();
+  }
+  simulation_.at(simulation_.now() + patience_ / 4, [this] { accept_losses(); });
 }
 
 std::unique_ptr<StateMachine> Cluster::make_machine(NodeId id) {
@@ -143,7 +155,7 @@ SimulationOptions Cluster::options_of(const Settings& settings) const {
   SimulationOptions options = settings.simulation;
   options.adjust = [this, adjust = settings.simulation.adjust](NodeId id, NodeOptions& node) {
     if (adjust) adjust(id, node);
-    node.core.torn_write_patience = patience_;
+    node.core.torn_write_patience = accepts_losses_ ? CoreOptions{}.torn_write_patience : patience_;
     node.cluster_exists = told_.contains(id);
     if (const auto given = given_.find(id); given != given_.end()) node.bootstrap = given->second;
     if (adjust_last) adjust_last(node);

@@ -60,7 +60,10 @@ class Cluster {
   /// From its next start on, the node has this NodeOptions::bootstrap.
   void give(NodeId id, Configuration bootstrap) { given_[id] = std::move(bootstrap); }
   /// From their next start on, all nodes have this CoreOptions::torn_write_patience.
-  void set_patience(Duration patience) { patience_ = patience; }
+  void set_patience(Duration patience) {
+    patience_ = patience;
+    accepts_losses_ = false;
+  }
   [[nodiscard]] Duration patience() const { return patience_; }
   /// The administrator stops a machine that holds a group up. Each group may take its time again from then on.
   void stop_obstacle(NodeId id, Waiver waiver);
@@ -83,6 +86,8 @@ class Cluster {
   [[nodiscard]] bool offers_digest(NodeId id) { return machines_.at(id)->replica_digest().has_value(); }
 
  private:
+  /// The operator calls accept_loss on each node that has no leader and abstains or repairs, now and then.
+  void accept_losses();
   std::unique_ptr<StateMachine> make_machine(NodeId id);
   std::unique_ptr<StateMachine> open_durable_machine(NodeId id);
   [[nodiscard]] SimulationOptions options_of(const Settings& settings) const;
@@ -94,6 +99,7 @@ class Cluster {
   const bool has_disks_;
   const bool can_salvage_;
   Duration patience_;
+  bool accepts_losses_;  // see Settings
   Waivers waivers_;
   std::set<NodeId> told_;
   std::set<NodeId> slow_;

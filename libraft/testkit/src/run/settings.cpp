@@ -281,6 +281,10 @@ void draw_maintenance(Settings& settings) {
   settings.starts_lazily = stream(~settings.seed, Purpose::maintenance).chance(200000);
   // Clocks drift and jump, so it is far longer than the faults of any run.
   if (settings.is_patient) patience = std::chrono::minutes(10);
+  settings.accepts_losses =
+      tears && !settings.is_patient && stream(settings.seed, Purpose::accepted_losses).chance(300000);
+  // The operator looks four times in this time. The node then waits for ten timeouts, which may have doubled.
+  if (settings.accepts_losses) patience = 30 * settings.simulation.core.election_timeout;
 }
 
 /// Draws the bounds after which a node gives way. They are short enough for the limits of LivenessCheck.
@@ -481,9 +485,13 @@ Settings settings_of(std::uint64_t seed, const SimulateOptions& options) {
     draw_patience(settings);
     const auto mix = std::bind_front(mix_options, seed, settings.faults.contains(Fault::mixed_options),
                                      settings.simulation.work_delay_max, settings.limits);
-    settings.limits_of = [mix](NodeId id) {
+    Random commits = stream(seed, Purpose::stored_commits);
+    const Duration delay = commits.chance(200000) ? commits.log_between(milliseconds(20), seconds(1)) : Duration::max();
+    settings.limits_of = [mix, delay](NodeId id) {
       NodeOptions unused;
-      return mix(id, unused);
+      base::Limits limits = mix(id, unused);
+      limits.commit_store_delay = delay;
+      return limits;
     };
     settings.simulation.adjust = [mix, scrub = settings.scrub_bytes_per_second, pause = settings.scrub_pause,
                                   apply_stall_max = settings.apply_stall_max,

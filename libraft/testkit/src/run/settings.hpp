@@ -135,6 +135,8 @@ enum class Purpose : std::uint64_t {
   diverging,
   groups,
   hosts,
+  accepted_losses,
+  stored_commits,
   plan = 100,
   client = 1000,
   machine = 2000,
@@ -206,6 +208,7 @@ struct Settings {
   Duration apply_stall_max = NodeOptions{}.apply_stall_max;
   bool waits_for_space = true;       ///< NodeOptions::no_space_max has its default
   bool is_patient = false;           ///< CoreOptions::torn_write_patience outlasts the faults
+  bool accepts_losses = false;       ///< that option has its default, and an operator ends the wait in that time
   bool specification = true;         ///< compare each step of a core with the specification
   bool stamps_commands = false;      ///< see with_stamps()
   Duration guest_sleep{};            ///< NodeOptions::sleep_interval of a further group on hosts

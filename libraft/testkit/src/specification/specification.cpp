@@ -62,6 +62,7 @@ std::optional<std::string> Specification::judge(const CoreStep& step) {
   turn_.of_term = disk_.of_term();
   turn_.configuration_at = members_.newest().at;
   must(step.before == now_, "the status changed between two steps");
+  if (step.is_loss_accepted) loss_.accept();
   std::visit([&](const auto& event) { take(step, event); }, step.event);
   judge_refused(step);
   judge_loss(step);

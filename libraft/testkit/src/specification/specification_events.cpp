@@ -10,7 +10,7 @@ namespace libraft::testkit {
 /// campaign.
 void Specification::take(const CoreStep& step, const TimeAdvanced&) {
   const CoreStatus& after = step.after;
-  if (options_.torn_write_patience != Duration::max()) {
+  if (loss_.is_patience_finite()) {
     after.loss.is_suspected ? loss_.lose_patience(log_.last()) : loss_.end_suspicion();
   }
   const bool is_unfit = is_stuck(after.health) || after.is_replication_stalled;

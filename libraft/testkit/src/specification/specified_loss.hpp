@@ -18,7 +18,7 @@ namespace libraft::testkit {
 /// - one with an entry of a later term than that of the start;
 /// - one that is as new as those that all other voters had in such a term;
 /// - one with all that the leader of the term of the start counts on. The node chooses how long it listens for that;
-/// - at the end of its patience, one that is as new as those of the voters that are not away. A disk that has been
+/// - at the end of a finite patience, one that is as new as those of the voters that are not away. A disk that has been
 ///   replaced is away for good, so a finite patience may end early for it.
 class SpecifiedLoss {
  public:
@@ -47,7 +47,7 @@ class SpecifiedLoss {
     if (!loss_.is_suspected) return;
     ever_shown_.insert(last);
     if (!has_voter(members, voter)) {
-      if (is_patience_finite_) strangers_.insert(voter.node);
+      strangers_.insert(voter.node);
     } else if (term > term_) {
       logs_.emplace(voter, last);
     }
@@ -58,6 +58,9 @@ class SpecifiedLoss {
     if (of_leader_ || append.term != term_ || append.previous == LogId{}) return;
     of_leader_ = append.entries.empty() ? append.previous : append.entries.back().id;
   }
+  /// A person has accepted the loss. With the default options, nothing else ends the patience.
+  void accept() { is_patience_finite_ = true; }
+  [[nodiscard]] bool is_patience_finite() const { return is_patience_finite_; }
   /// The patience may be over. The own log ends with `last`. The specification has no clock to tell who is away.
   void lose_patience(LogId last) {
     const auto newer = ever_shown_.upper_bound(last);
@@ -82,7 +85,7 @@ class SpecifiedLoss {
         is_known = true;
         newest = std::max(newest, last);
       }
-      const bool is_replaced = !is_known && strangers_.contains(voter.id);
+      const bool is_replaced = !is_known && is_patience_finite_ && strangers_.contains(voter.id);
       lacks_replaced = lacks_replaced || is_replaced;
       return !is_known && !is_replaced;
     };

@@ -77,6 +77,7 @@ struct AdminOptions {
 /// | `/raft/snapshot` | takes a snapshot of this node |
 /// | `/raft/verify` | compares the replicas of all members; protected like a change |
 /// | `/raft/forget-clients` | clears the filter of expired clients |
+/// | `/raft/accept-loss` | stops waiting for absent voters after a torn write |
 /// | `/raft/backup` | makes a backup and hands it out; protected like a change |
 ///
 /// docs/reference/admin_endpoints.md describes them.

@@ -25,6 +25,7 @@ namespace libraft {
 /// | `/raft/replicas` | the progress of each group on this host |
 /// | `/raft/placement` | the hosts and the groups of the Placement; the paths below it carry out its operations |
 /// | `/raft/set-aside` | the replicas that are set aside; the paths below it save and discard them |
+/// | `/raft/accept-loss` | calls GroupHost::accept_loss |
 /// | `/raft/options`, `/raft/attributes` | the same as for a single node, but for all groups |
 /// | `/metrics` | sums over all groups for Prometheus, without a series for each group |
 /// | `/livez` | 200 unless all groups have failed, or a worker is stuck |

@@ -86,6 +86,7 @@ void SimulatedHost::start(Software software) {
   software_ = software;
   for (GroupId group{1}; group.value <= kGroups; ++group.value) machine.site.watch(group).on_host_started(id());
   life_ = std::make_unique<Life>(*this);
+  life_->operator_at = stage_.now() + 20s;
   call(life_->cluster->start(), [this](const Expected<>& started) { on_started(started); });
 }
 
@@ -111,6 +112,16 @@ void SimulatedHost::after_job() {
   const bool is_stopped = cluster() != nullptr && cluster()->placer().is_stopped();
   if (std::exchange(life_->has_stopped_serving, is_stopped) != is_stopped && is_stopped)
     machine.site.meetings.on_stopped_serving(id());
+}
+
+void SimulatedHost::accept_losses() {
+  life_->operator_at = stage_.now() + 10s;
+  for (GroupId group; group.value <= kGroups; ++group.value) {
+    visit(group, [](node::Node& node) {
+      const Status status = node.status();
+      if (!status.awaited_voters.empty() || !status.repair.empty()) node.accept_loss();
+    });
+  }
 }
 
 void SimulatedHost::give_way(Incarnation other) {

@@ -33,6 +33,7 @@ class LIBRAFT_EXPORT SimulatedHost {
   /// Ends a process that has lost its power, has stopped, or has failed to start. Call it after each event.
   void tend() {
     if (life_ && (has_ended_ || machine.disk.disk.has_lost_power())) crash();
+    if (life_ && stage_.now() >= life_->operator_at) accept_losses();
   }
 
   /// Runs a task as a thread of the user does. The host must serve. A crash destroys the task, and `done`.
@@ -80,6 +81,7 @@ class LIBRAFT_EXPORT SimulatedHost {
     std::unique_ptr<hosting::HostCluster> cluster;
     std::unique_ptr<task::Runner> runner = std::make_unique<task::Runner>(process.add_runtime());
     std::size_t calls = 0;
+    TimePoint operator_at;  ///< see accept_losses()
     bool has_stopped_serving = false;
     std::set<GroupId> stopped;                     ///< groups whose data may be taken away next
     std::optional<Incarnation> placement_at_stop;  ///< the other groups outlast the placement group
@@ -91,6 +93,8 @@ class LIBRAFT_EXPORT SimulatedHost {
   [[nodiscard]] std::unique_ptr<StateMachine> make_machine(GroupId group);
   void on_started(const Expected<>& started);
   void on_thrown();
+  /// Now and then, the operator gives up the voters for which a group waits after a torn write.
+  void accept_losses();
   void after_job();
   /// Tells the checks if a replica has been deleted or set aside. Returns true if its place is free.
   bool notice_if_gone(GroupId group);
