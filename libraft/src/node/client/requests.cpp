@@ -99,9 +99,11 @@ void Requests::take(ReadIndexRequest request) {
 
 void Requests::take(QueryRequest request) {
   if (request.consistency != Consistency::local) return pending_.add_read(read_group(), std::move(request));
-  // A removed node never gets another write, and before its first entry, a node has no state of its cluster.
+  // A removed node never gets another write.
   if (status_.is_removed) return request.done(errc::not_caught_up, {});
-  if (status_.applied != LogIndex{}) return pending_.add_local_query(std::move(request));
+  // A new or wiped node has no state of its cluster yet. One that has restarted without a leader is merely stale.
+  const bool awaits_state = status_.applied == LogIndex{} && (status_.log_last == LogId{} || status_.leader);
+  if (!awaits_state) return pending_.add_local_query(std::move(request));
   pending_.add_confirmed_read(std::move(request), LogIndex{1}, status_.applied);
 }
 
