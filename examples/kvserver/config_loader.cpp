@@ -155,7 +155,8 @@ void Loader::load_tls() {
     return fail("KV_TLS_CLIENT_CA: not set, so each client would be an administrator. Give clients a CA of their own.");
   }
   const bool is_open = client_ca && in_lower_case(*client_ca) == "none";
-  config_.client_tls = {*certificate, *key, is_open ? "" : client_ca.value_or(*ca), needs_mark && !client_ca};
+  const std::string trusted = is_open ? "" : client_ca.value_or(*ca);
+  config_.client_tls = {*certificate, *key, trusted, needs_mark && trusted == *ca};
 }
 
 void Loader::load_advertise() {
