@@ -77,7 +77,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Node {{ $labels.instance }} of {{ $labels.job }} has found a torn write, and waits for the log of {{ $labels.peer }}."
-          description: "Start that voter, because it may have the only copy of an acknowledged write. If it is lost for good, or its repair cannot end, run 'raftctl accept-loss'."
+          description: "The label 'peer' names the voter. Start that voter, because it may have the only copy of an acknowledged write. If it is lost for good, or its repair cannot end, run 'raftctl accept-loss'."
 
       - alert: LibraftNodeAbstains
         expr: libraft_abstaining == 1
