@@ -77,7 +77,9 @@ def test_a_cluster_moves_to_other_hosts_under_load_and_kills(hosts, shell, kvser
         wait_spread(hosts[2], dict.fromkeys(range(1, 6), (36, 12)))
 
         add(hosts[6], hosts[5])
+        hosts[1].discard_set_aside()
         during(["remove-host", 1], hosts[5], killed=6)
+        hosts[2].discard_set_aside()
         hosts[2].raftctl("remove-host", 2)
         hosts[3].process.crash()
         hosts[6].raftctl("remove-host", 3)

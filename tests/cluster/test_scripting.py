@@ -140,7 +140,7 @@ def test_a_signal_ends_the_prompt_of_a_recovery(cluster, shell, number):
 def test_no_control_character_of_a_name_reaches_a_log_or_a_terminal(cluster, shell):
     shell.need("raftctl")
     odd, shown = "\x9b2J\u202e\u2028é", r"\xc2\x9b2J\xe2\x80\xae\xe2\x80\xa8é"
-    first, second = cluster.add(transport="tcp", env=QUICK), cluster.add(transport="tcp", env=QUICK)
+    first, second = cluster.add(transport="tcp"), cluster.add(transport="tcp")  # a transfer has one election timeout
     second.name += odd
     second.data_root /= "\x1b[1m\nforged"
     first.list_peers(cluster.nodes), second.list_peers(cluster.nodes)

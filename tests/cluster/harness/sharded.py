@@ -67,6 +67,11 @@ class Host:
         return wait_until(lambda: [each for each in self.set_aside(group) if each["bytes"]],
                           f"{self.name} sets group {group} aside", interval_s=0.1)[0]
 
+    def discard_set_aside(self) -> None:
+        """A host that is killed during a move may miss its removal from a group. It then keeps that replica."""
+        if self.page("/raft/set-aside")["replicas"]:
+            self.raftctl("discard-set-aside", self.number, "all")
+
     def give_way(self) -> str:
         """Waits until the host meets a stranger, and lets it join the cluster of that one."""
         wait_until(lambda: self.page("/raft/groups").get("stranger"), f"{self.name} meets a stranger", interval_s=0.1)
