@@ -22,7 +22,11 @@ fi
 [[ $* != *-include-pch* ]] || set -- "${@/#"$PWD"\//}" # ccache does not look behind -Xclang
 
 # ccache would count an old precompiled header as an input of the new one, which no other clone could then share.
-[[ $source != */cmake_pch.hxx.cxx ]] || rm -f "${source%.cxx}.gch"
+# And if it cannot tell GCC by its name, as behind a wrapper script, it would compare the times of the headers.
+if [[ $source == */cmake_pch.hxx.cxx ]]; then
+  rm -f "${source%.cxx}.gch"
+  export CCACHE_COMPILERTYPE=gcc
+fi
 [[ $source =~ ([^/]+)\.dir/Unity/([^/]+)$ ]] || exec ccache "$@"
 copy=.${BASH_REMATCH[1]}-${BASH_REMATCH[2]}
 text=$(<"$source")
