@@ -20,6 +20,7 @@ COMPLETERS = {
 def test_the_commands_report_their_results_and_mistakes_are_explained(cluster, shell):
     shell.need("raftctl")
     n1, n2, _ = cluster.start(3)
+    cluster.write("name", "luffy")  # the session asks for entry 2, and a cluster may need only one to begin
     cluster.wait_converged()
     wait_until(lambda: documents.has_settled(cluster.leader().status()), "the cluster has settled")
     n4, n5 = cluster.add(join=n2), cluster.add(join=n2)
