@@ -223,6 +223,9 @@ void Node::backup(BackupOptions options, Completion<Backup> done) {
           error ? end_with(last, error) : inbox_.put(BackupRequest{deadline, std::move(last)});
         });
   };
+  // Unlike a local read, it may rescue the data of a node that is no member.
+  if (options.consistency == Consistency::local)
+    return inbox_.put(SnapshotRequest{deadline, on_saved(std::move(done))});
   auto on_caught_up = [this, deadline, on_saved, done = std::move(done)](std::error_code error, LogIndex) mutable {
     error ? end_with(done, error) : inbox_.put(SnapshotRequest{deadline, on_saved(std::move(done))});
   };

@@ -61,8 +61,49 @@ TEST_CASE("a local query waits for the first entry of the cluster, and a removed
   leader.change({leader.id.value, 6 - leader.id.value - removed.id.value});
   REQUIRE(world.run_until([&] { return removed.status().is_removed; }));
   const auto outside = removed.query("", Consistency::local);
+  const auto index = removed.read_index({.consistency = Consistency::local});
   world.run();
   CHECK(outside->error == errc::not_caught_up);
+  CHECK(index->error == errc::not_caught_up);
+}
+
+TEST_CASE("a new or wiped node answers no local read from the beginning of the log") {
+  const bool is_new = GENERATE(false, true);
+  CAPTURE(is_new);
+  NodeWorld world(3, [](base::NodeSettings& options) { options.core.append_entries_max = 1; });
+  world.create_and_start_all();
+  Member& leader = world.elect();
+  world.pass(1s);
+  leader.propose("first");
+  world.pass(1s);
+  const LogIndex first = leader.status().commit;
+  leader.propose("second");
+  world.pass(1s);
+
+  Member& empty = is_new ? world.start_newcomer(4) : world.follower_of(leader);
+  world.network.drop_if([first, to = empty.id](const Message& message) {
+    const auto* const append = std::get_if<AppendEntries>(&message.body);
+    return message.route.to == to && append != nullptr && !append->entries.empty() &&
+           append->entries.back().id.index > first;
+  });
+  if (is_new) {
+    leader.change({1, 2, 3, 4});
+  } else {
+    empty.crash();
+    empty.lose_disk();
+    world.create_and_start(empty);
+  }
+  REQUIRE(world.run_until([&] { return empty.status().applied == first; }));
+  const auto query = empty.query("", Consistency::local);
+  const auto index = empty.read_index({.consistency = Consistency::local, .timeout = 60s});
+  world.pass(5s);
+  CHECK(query->error == errc::not_caught_up);
+  CHECK_FALSE(index->is_done());
+
+  world.network.drop_if([](const Message&) { return false; });
+  REQUIRE(world.run_until([&] { return index->is_done(); }));
+  CHECK_FALSE(index->error);
+  CHECK(empty.machine->commands == std::vector<std::string>{"first", "second"});
 }
 
 TEST_CASE("any node answers a local query from its applied state") {

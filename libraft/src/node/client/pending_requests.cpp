@@ -224,7 +224,7 @@ RequestId PendingRequests::add(Request request) {
 Request PendingRequests::take(RequestId id) {
   auto node = waiters_.extract(id);
   by_index_.erase({node.mapped().index, id});
-  for (auto* ids : {&leader_waits_, &accepted_transfers_, &changes_, &snapshot_waits_}) ids->erase(id);
+  for (auto* ids : {&local_reads_, &leader_waits_, &accepted_transfers_, &changes_, &snapshot_waits_}) ids->erase(id);
   return std::move(node.mapped().request);
 }
 
@@ -268,7 +268,7 @@ void PendingRequests::end_all(std::error_code harmless) {
   waiters.swap(waiters_);
   read_groups_.clear();
   by_index_.clear();
-  for (auto* ids : {&leader_waits_, &accepted_transfers_, &changes_, &snapshot_waits_}) ids->clear();
+  for (auto* ids : {&local_reads_, &leader_waits_, &accepted_transfers_, &changes_, &snapshot_waits_}) ids->clear();
   for (auto& [id, waiter] : waiters) {
     const bool has_effect = is_one_of<TransferRequest, ChangeRequest, UpdateRequest, SnapshotRequest>(waiter.request);
     end_with(waiter.request, has_effect ? make_error_code(errc::interrupted) : harmless);

@@ -66,8 +66,12 @@ class PendingRequests {
   void add_confirmed_read(Request request, LogIndex index, LogIndex applied) {
     await_applied(add(std::move(request)), index, applied);
   }
-  /// Adds a query that needs no confirmation.
-  void add_local_query(QueryRequest request) { on_index_reached(add(std::move(request)), {}); }
+  /// Takes a local read that waits for on_state_known().
+  void add_local_read(Request request) { local_reads_.insert(add(std::move(request))); }
+  [[nodiscard]] bool has_local_reads() const { return !local_reads_.empty(); }
+  void on_state_known(LogIndex applied) {
+    for (const RequestId id : std::exchange(local_reads_, {})) await_applied(id, applied, applied);
+  }
   void on_query_answered(RequestId id, Result<Bytes> answer, LogId seen);
   /// Queries that run or wait for the apply lane. They count until they are answered, even if they have timed out.
   [[nodiscard]] std::size_t queries() const { return queries_; }
@@ -143,6 +147,7 @@ class PendingRequests {
   Waiters waiters_;
   std::map<RequestId, std::vector<RequestId>> read_groups_;
   std::set<std::pair<LogIndex, RequestId>> by_index_;
+  std::set<RequestId> local_reads_;
   std::set<RequestId> leader_waits_;
   std::set<RequestId> accepted_transfers_;
   std::set<RequestId> changes_;  // in the log

@@ -29,6 +29,7 @@ Requests::Requests(const NodeOptions& options, NodeId self, const Parts& parts)
       pending_(parts.pending),
       reporter_(parts.reporter),
       status_(parts.status),
+      is_member_at_(parts.is_member_at),
       clock_(options.stamps_commands ? parts.clock : nullptr),
       seen_snapshot_(parts.status.snapshot) {}
 
@@ -92,19 +93,18 @@ Requests::ProposalGroup& Requests::group_for(std::optional<Term> only_in_term, s
   return gathered_.back();
 }
 
-void Requests::take(ReadIndexRequest request) {
-  if (request.consistency == Consistency::local) return request.done({}, status_.applied);
-  pending_.add_read(read_group(), std::move(request));
+void Requests::take_read(Consistency consistency, Request&& read) {
+  if (consistency != Consistency::local) return pending_.add_read(read_group(), std::move(read));
+  if (status_.is_removed) return end_with(read, errc::not_caught_up);  // it never gets another write
+  if (!has_state_of_cluster()) return pending_.add_local_read(std::move(read));
+  pending_.add_confirmed_read(std::move(read), status_.applied, status_.applied);
 }
 
-void Requests::take(QueryRequest request) {
-  if (request.consistency != Consistency::local) return pending_.add_read(read_group(), std::move(request));
-  // A removed node never gets another write.
-  if (status_.is_removed) return request.done(errc::not_caught_up, {});
-  // A new or wiped node has no state of its cluster yet. One that has restarted without a leader is merely stale.
-  const bool awaits_state = status_.applied == LogIndex{} && (status_.log_last == LogId{} || status_.leader);
-  if (!awaits_state) return pending_.add_local_query(std::move(request));
-  pending_.add_confirmed_read(std::move(request), LogIndex{1}, status_.applied);
+/// A new or wiped node replays the log from its beginning, and would deny old writes until it has applied the entry
+/// that admits it. A member that has restarted without a leader is merely stale.
+bool Requests::has_state_of_cluster() const {
+  if (status_.log_last == LogId{} || !is_member_at_(status_.log_last.index)) return false;
+  return !status_.leader || (status_.applied != LogIndex{} && is_member_at_(status_.applied));
 }
 
 void Requests::take_bounded(Request&& read, TimePoint now, Refresh refresh) {
@@ -294,6 +294,7 @@ void Requests::on_step(const Event& event, const Effects& effects, const CoreSta
     awaits_time_ = false;
     resume();
   }
+  if (pending_.has_local_reads() && has_state_of_cluster()) pending_.on_state_known(status_.applied);
   if (status_.leader) pending_.on_leader_known(*status_.leader, self_);
 }
 

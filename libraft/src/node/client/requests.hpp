@@ -43,6 +43,8 @@ class Requests {
     Reporter& reporter;
     const CoreStatus& status;                             ///< after the last step
     std::function<std::optional<WallTime>()> clock = {};  ///< see protocol::Profiles::stamp()
+    /// Returns true if the members at an index of the log include this node, with its present disk.
+    std::function<bool(LogIndex)> is_member_at = [](LogIndex) { return true; };
   };
 
   /// Whether a read of bounded age asks for the next read index early, so that later ones need not wait for it.
@@ -96,8 +98,10 @@ class Requests {
   };
 
   void take(ProposeRequest&& request);
-  void take(ReadIndexRequest request);
-  void take(QueryRequest request);
+  void take(ReadIndexRequest request) { take_read(request.consistency, std::move(request)); }
+  void take(QueryRequest request) { take_read(request.consistency, std::move(request)); }
+  void take_read(Consistency consistency, Request&& read);
+  [[nodiscard]] bool has_state_of_cluster() const;
   void take(WaitAppliedRequest request);
   void take(WaitLeaderRequest request);
   void take(TransferRequest request);
@@ -126,6 +130,7 @@ class Requests {
   PendingRequests& pending_;
   Reporter& reporter_;
   const CoreStatus& status_;
+  const std::function<bool(LogIndex)> is_member_at_;
   const std::function<std::optional<WallTime>()> clock_;  // empty unless this node stamps commands
   WallTime stamp_ = kFirstStamp;                          // the last one of this term
 

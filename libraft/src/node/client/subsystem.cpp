@@ -3,6 +3,8 @@
 #include "base/memory/spares.hpp"
 #include "base/overloaded.hpp"
 #include "core/members.hpp"
+#include "core/queries.hpp"
+#include "node/advice.hpp"
 
 #include <libraft/error.hpp>
 
@@ -20,6 +22,11 @@ ClientSubsystem::ClientSubsystem(const Services& node)
                  [&node] {
                    return node.protocol.profiles().stamp(node.options, node.core.configuration().value,
                                                          node.read_clocks());
+                 },
+                 [&node](LogIndex index) {
+                   const Configuration& members = core::configuration_at(node.core, index).value;
+                   const Identity& self = node.protocol.self();
+                   return core::is_member(members, self.node) && !is_replacing(members, self);
                  }}),
       submissions_(node.options) {}
 
