@@ -245,7 +245,7 @@ struct Storage {
   // The functions below are optional. They protect against damaged, deleted and outdated data.
 
   /// Replaces RecoveredState::memo, atomically and durably. The node keeps there to which cluster it belongs, and which
-  /// starts of its peers it has seen. A memo has at most 16 KiB and changes a few times with each start.
+  /// starts of its peers it has seen. A memo has at most 16 KiB, and changes about once a second under load.
   ///
   /// Returns `errc::no_space` as `write` does. The default returns `std::errc::not_supported`: the node then cannot
   /// recognize an old copy of its data. Any other error is final.

@@ -25,7 +25,7 @@ struct Limits {
   std::size_t write_bytes_max = 4u << 20;
   /// How often the node retries a write, a restore, a repair or its start while the disk is full.
   Duration no_space_retry_interval = std::chrono::milliseconds(500);
-  /// The node stores its commit index once that has not moved for this long, so never under load. RaftNode sets it.
+  /// The node stores its commit index this long after it has moved, or after its sleep interval. RaftNode sets it.
   Duration commit_store_delay = Duration::max();
 
   friend bool operator==(const Limits&, const Limits&) = default;

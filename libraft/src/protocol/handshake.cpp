@@ -271,7 +271,10 @@ void Handshake::follow_members(const Context& context) {
 
 /// The commit index need not be stored (§3.8). It only lets the node notice that a majority has lost an entry.
 void Handshake::follow_commit(const Context& context, const CoreStatus& before) {
-  if (context.status.commit != before.commit) store_commit_at_ = context.now + commit_store_delay_;
+  // Nodes that may sleep come in thousands, and would double their writes.
+  const Duration of_sleeper = std::min<Duration>(context.options.sleep_interval, std::chrono::minutes(1));
+  if (context.status.commit != before.commit && store_commit_at_ == kNever)
+    store_commit_at_ = context.now + std::max(commit_store_delay_, of_sleeper);
   if (context.now < store_commit_at_) return;
   store_commit_at_ = kNever;
   const LogId committed = core::commit_of_term(context.core);

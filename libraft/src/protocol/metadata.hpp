@@ -40,7 +40,7 @@ struct Metadata {
   std::uint64_t plain_snapshot = 0;
   /// The finding that has stopped this replica, until a person decides.
   std::optional<Divergence> outvoted = {};
-  /// The last committed entry when the log was last idle, or zero; see core::Policy::stored_commit.
+  /// A recent committed entry, or zero; see core::Policy::stored_commit.
   LogId commit = {};
 
   void add_start(std::uint64_t nonce);

@@ -69,8 +69,7 @@ Protocol::Protocol(const NodeOptions& options, const CoreStart& start, Setup set
       addresses_(self_.node, options.bootstrap.value_or(Configuration{})),
       comparison_(setup.origin, setup.rpc_bytes_max, start.now) {
   handshake_.allow(setup.allowed_history);
-  // The groups of a shared log would double their writes.
-  if (!setup.shares_log) handshake_.store_commit_after(setup.limits.commit_store_delay);
+  handshake_.store_commit_after(setup.limits.commit_store_delay);
   follow_members();
 }
 

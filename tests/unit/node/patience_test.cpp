@@ -1,5 +1,6 @@
 // Whole nodes after two faults: the power fails, and corruption takes the last write from all disks but one.
 #include "filtered_transport.hpp"
+#include "protocol/metadata.hpp"
 #include "storage/shared/shared_log.hpp"
 #include "wal_world.hpp"
 
@@ -197,6 +198,31 @@ TEST_CASE("a node keeps an entry that it knew to be committed, and fails") {
     REQUIRE(world.run_until([&] { return holder.status().failure.has_value(); }));
     CHECK(mentions(holder.status().failure->reason, restarts ? "knows to be committed" : "committed"));
     CHECK(holder.status().log_last == last);
+  }
+}
+
+TEST_CASE("a node stores its commit index under steady load, and also if it may sleep") {
+  const Duration sleep_interval = GENERATE(Duration{}, Duration(2s));
+  CAPTURE(sleep_interval);
+  NodeWorld world(3, [sleep_interval](base::NodeSettings& options) {
+    options.commit_store_delay = 1s;
+    options.sleep_interval = sleep_interval;
+  });
+  world.create_and_start_all();
+  Member& leader = world.elect();
+  const auto write_for = [&](Duration time) {
+    for (Duration passed{}; passed < time; passed += 50ms) {
+      leader.propose("busy");
+      world.pass(50ms);
+    }
+  };
+  write_for(5s);
+  const LogIndex committed = leader.status().commit;
+  write_for(std::max<Duration>(1s, sleep_interval) + 200ms);
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    world[id].crash();
+    const auto stored = memory_storage(world[id].disk)->open().value();
+    CHECK(protocol::decode_metadata(stored.value().memo).value().commit.index >= committed);
   }
 }
 

@@ -1,6 +1,7 @@
 // Each rule of RepairCheck is broken once, and kept once.
 #include "checks/repair_check.hpp"
 #include "checks_stage.hpp"
+#include "protocol/metadata.hpp"
 #include "support/catch.hpp"
 
 #include <libraft/error.hpp>
@@ -54,6 +55,18 @@ TEST_CASE("iD9: a log that has recorded its end must report a loss") {
   if (is_sealed) stage.repairs.on_sealed(kTwo);
   stage.lose_entry({is_reported ? kSecondEntry : LogId{}, false});
   CHECK(stage.verdict() == (is_sealed && !is_reported ? "iD9" : ""));
+}
+
+TEST_CASE("iS23: a node stores only a committed entry as committed") {
+  const LogId stored = GENERATE(kSecondEntry, LogId{{2}, {2}}, LogId{{3}, {1}});
+  RepairStage stage;
+  protocol::Metadata metadata;
+  metadata.commit = stored;
+  CoreStart start;
+  start.recovered = stage.found_nothing(kTwo);
+  start.recovered.memo = protocol::encode_metadata(metadata);
+  stage.repairs.on_core_started(kTwo, {}, start, {});
+  CHECK(stage.verdict() == (stored == kSecondEntry ? "" : "iS23"));
 }
 
 TEST_CASE("iD13: only further damage excuses a loss or a repair after a garbled sector") {

@@ -105,6 +105,11 @@ void RepairCheck::on_core_started(NodeId node, const CoreOptions&, const CoreSta
   }
   const auto metadata = protocol::decode_metadata(start.recovered.memo);
   knows_handshakes_[node] = metadata && metadata->members.at != LogId{};
+  const LogHistory& history = ledger_.history;
+  if (const LogId kept = metadata ? metadata->commit : LogId{}; kept.index > history.unknown()) {
+    if (kept.index > history.committed() || history.committed_at(kept.index).term != kept.term)
+      report("iS23", node, fmt::format("the node has stored entry {} as committed, which it is not", text(kept)));
+  }
   if (disk.incarnation == start.recovered.identity.incarnation) return;
   // Without its memo, a node first returns to the incarnation of its storage, and then takes a new one.
   if (start.recovered.memo.empty() && without_memo_.contains(node)) return;

@@ -8,6 +8,7 @@
 //   iD13  a sector that a power failure garbles costs no acknowledged entry, and needs no repair
 //   iS14  a node votes for no log that lacks a committed entry which its disk has acknowledged
 //   iS15  an old copy of a disk does not vote, and only such a copy takes a new incarnation
+//   iS23  the entry that a node has stored as committed, and would refuse to give up, is committed
 //
 // It must see each event before DiskCheck does, because it compares with the state before.
 #pragma once
