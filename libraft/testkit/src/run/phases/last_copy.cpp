@@ -46,7 +46,9 @@ void LastCopy::run() {
   const bool has_committed = commit_without_laggards();
   for (const NodeId id : cluster_.ids()) cluster_.crash(id);
   simulation.heal();
-  cluster_.set_patience(kPatienceTimeouts * host_.timeout);
+  const bool has_default = stream(~settings_.seed, Purpose::last_copy).chance(500000);
+  const Duration patience = kPatienceTimeouts * host_.timeout;
+  cluster_.set_patience(has_default ? CoreOptions{}.torn_write_patience : patience);
   host_.on_strike({name_of(Fault::last_copy), {}, {}, {}});
 
   const LogId committed{ledger_.history.committed(), ledger_.history.committed_at(ledger_.history.committed()).term};
@@ -64,8 +66,9 @@ void LastCopy::run() {
   if (!wait(kPauseTimeouts * host_.timeout)) return;
 
   for (const NodeId id : laggards_) cluster_.start(id);
-  if (!wait(random_.between(Duration{}, 2 * host_.timeout))) return;
+  if (!wait(has_default ? kPauseTimeouts * host_.timeout : random_.between(Duration{}, 2 * host_.timeout))) return;
   cluster_.start(holder);
+  cluster_.set_patience(patience);  // the later phases have no operator who would accept a loss
   if (!repairs) return;
   if (!host_.run_until(host_.timeout, [&] { return !simulation.status(holder).repair.empty(); })) return;
   simulation.stall_disk(holder, kPauseTimeouts * host_.timeout);

@@ -1,6 +1,6 @@
 // LastCopy: a phase of some runs. A bare majority commits a write, and the power fails. Corruption then takes that
 // write from all disks but one. The damaged nodes boot long before the others, and the node with the last copy may have
-// a repair before it that outlasts every timeout.
+// a repair before it that outlasts every timeout. With the default options, that node also boots long after a quorum.
 //
 //   iS30  no node gives up a voter meanwhile
 //

@@ -365,7 +365,7 @@ void Trial::leave_last_copy() {
   last_copy.run();
   if (!finding_) heal_all();
   if (const auto id = last_copy.has_given_up())
-    find("iS30", fmt::format("node {} gave up a voter that came in time: {}", id->value, situation()));
+    find("iS30", fmt::format("node {} gave up a voter that it had to wait for: {}", id->value, situation()));
 }
 
 void Trial::relocate() {
