@@ -20,6 +20,7 @@
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
+#include <format>
 #include <iostream>
 #include <random>
 #include <set>
@@ -96,12 +97,33 @@ void for_each_value(const Database& database, std::string_view sql, const auto& 
   sqlite3_prepare_v2(database.get(), sql.data(), static_cast<int>(sql.size()), &rows, nullptr);
   while (sqlite3_step(rows) == SQLITE_ROW) {
     for (int i = 0; i < sqlite3_column_count(rows); ++i) {
+      if (sqlite3_column_type(rows, i) == SQLITE_FLOAT) {  // its text depends on the release of SQLite
+        take(static_cast<std::uint64_t>(i), std::string_view(std::format("{}", sqlite3_column_double(rows, i))));
+        continue;
+      }
       const auto* const bytes = static_cast<const char*>(sqlite3_column_blob(rows, i));
       take(static_cast<std::uint64_t>(i),
            std::string_view(bytes, static_cast<std::size_t>(sqlite3_column_bytes(rows, i))));
     }
   }
   sqlite3_finalize(rows);
+}
+
+// SQLite has no checksums, so only this digest of all rows shows that a value is damaged.
+std::uint64_t digest_of(const Database& database) {
+  std::uint64_t sum = 0;
+  const auto* const selects = R"(SELECT printf('SELECT * FROM "%w" NOT INDEXED', name) FROM sqlite_schema
+                                 WHERE type = 'table' AND name != 'raft')";
+  for_each_value(database, selects, [&](std::uint64_t, std::string_view select) {
+    for_each_value(database, select,
+                   [&](std::uint64_t column, auto value) { sum += libraft::stable_hash(value, column); });
+  });
+  return sum;
+}
+
+// Returns as much of a number as fits into a field of the header of a database.
+std::string in_header(std::uint64_t number) {
+  return std::to_string(number & INT32_MAX);
 }
 
 // Replaces the contents of a database in one transaction, so that a crash leaves the old or the new contents.
@@ -146,16 +168,13 @@ class ReplicatedDatabase final : public libraft::StateMachine, private libraft::
   std::optional<libraft::LogIndex> durable_index() const override {
     return libraft::LogIndex{std::stoull(run(database_, "SELECT applied FROM raft"))};
   }
-  // SQLite has no checksums, so only the other nodes can tell that a value is damaged.
+  // Also notes the digest and its entry in the header of the file, for check_database(). A full disk may prevent that.
   std::optional<std::uint64_t> replica_digest() override {
-    std::uint64_t sum = 0;
-    const auto* const selects = R"(SELECT printf('SELECT * FROM "%w" NOT INDEXED', name) FROM sqlite_schema
-                                   WHERE type = 'table' AND name != 'raft')";
-    for_each_value(database_, selects, [&](std::uint64_t, std::string_view select) {
-      for_each_value(database_, select,
-                     [&](std::uint64_t column, auto value) { sum += libraft::stable_hash(value, column); });
-    });
-    return sum;
+    const std::uint64_t digest = digest_of(database_);
+    const std::string note = "BEGIN; PRAGMA application_id = " + in_header(durable_index()->value) +
+                             "; PRAGMA user_version = " + in_header(digest) + "; COMMIT";
+    sqlite3_exec(open(file_).get(), note.c_str(), nullptr, nullptr, nullptr);
+    return digest;
   }
   // The node stores no copy of the database. It calls begin_snapshot() only for another node or a backup.
   libraft::DurableState* durable_state() override { return this; }
@@ -237,8 +256,13 @@ void import_database(const std::string& file) {
 // Keeps other users out of the database of a node, and refuses a damaged one.
 void check_database(const std::string& name) try {
   for (const char* file : {".db", ".db-wal", ".db-shm"}) ::chmod((name + file).c_str(), 0600);
-  const std::string found = run(open(name + ".db"), "PRAGMA ignore_check_constraints = ON; PRAGMA integrity_check(1)");
+  const Database database = open(name + ".db");
+  const std::string found = run(database, "PRAGMA ignore_check_constraints = ON; PRAGMA integrity_check(1)");
   if (found != "ok\n") throw std::runtime_error(found);
+  const std::uint64_t noted = std::stoull(run(database, "PRAGMA application_id"));
+  if (noted == 0 || in_header(noted) != in_header(std::stoull(run(database, "SELECT applied FROM raft")))) return;
+  if (run(database, "PRAGMA user_version") != in_header(digest_of(database)) + '\n')
+    throw std::runtime_error("its rows have changed without a command");
 } catch (const std::runtime_error& error) {
   throw std::runtime_error(name + ".db cannot be used: " + error.what() + "\nIf it is damaged and the other nodes " +
                            "serve, move " + name + "* away, and start this node with --join.");

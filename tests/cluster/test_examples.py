@@ -161,13 +161,22 @@ def test_the_database_is_private_and_a_damaged_one_stops_its_node(shell):
             database.execute("PRAGMA wal_checkpoint(TRUNCATE)")
         file.write_bytes(change(file.read_bytes()))
 
+    def has_noted_its_digest(number):
+        with closing(sqlite3.connect(shell.cwd / f"sqlite-{number}.db")) as database:
+            return database.execute("SELECT applied = application_id FROM raft, pragma_application_id").fetchone()[0]
+
     service = Service(shell, "replicated_sqlite", 8020)
     assert service.post(service.leader(), "execute", "CREATE TABLE t (x); INSERT INTO t VALUES ('luffy')").status == 200
     for number in NUMBERS:
         wait_until(lambda: service.post(number, "query", "SELECT x FROM t").text == "luffy\n", "it has the row")
     assert {file.stat().st_mode & 0o077 for file in shell.cwd.glob("sqlite-*.db*")} == {0}
 
+    wait_until(lambda: has_noted_its_digest(3), "the node has taken a digest after its last command")
     damage(3, lambda data: data.replace(b"luffy", b"fluff"))
+    assert "rows have changed" in shell.run("replicated_sqlite", 3, status=1)
+
+    with closing(sqlite3.connect(shell.cwd / "sqlite-3.db")) as database:
+        database.execute("PRAGMA application_id = 0")  # as if the node had ended before that digest
     service.start(3)
     wait_until(lambda: service.status(3).get("failure"), "the others contradict the damaged value")
     assert service.post(3, "query", "SELECT x FROM t").status == 503
