@@ -1,7 +1,6 @@
 // The inputs, the rounds and the operations of a Placer. placer_node.cpp has the rest of the class.
 #include "placement/placer.hpp"
 
-#include "base/index_bump.hpp"
 #include "base/overloaded.hpp"
 #include "core/members.hpp"
 #include "placement/map/map_codec.hpp"
@@ -350,10 +349,8 @@ void Placer::lead(const ClusterMap& map, const Status& own, Steps& steps) {
   }
   dead_ = hosts.dead;
   // The voters of the placement group remember the size of a small cluster, so they change after the groups. That
-  // survives any crash. After a recovery, they tell nothing.
-  const std::size_t hosts_before =
-      base::is_bumped(own.log_last.index) ? map.hosts.size() : own.configuration.voters.size();
-  std::vector<Command> planned = plan_growth(map, hosts_before);
+  // survives any crash.
+  std::vector<Command> planned = plan_growth(map, own.configuration.voters.size());
   const bool grows = !planned.empty();
   if (!grows) planned = plan(map, hosts, own.configuration);
   std::move(planned.begin(), planned.end(), std::back_inserter(steps.commands));

@@ -253,6 +253,14 @@ TEST_CASE_METHOD(Planned,
   CHECK(factors_after_growth(4) == Factors{{3, 2}});
 }
 
+TEST_CASE_METHOD(Planned, "a recovered placement group does not take its only voter for the size of its cluster") {
+  for (const std::uint64_t id : {1u, 2u, 3u}) add_host(id);
+  apply(WantGroup{{1}, 3});
+  apply(WantGroup{{2}, 1});
+  settle();
+  CHECK(plan_growth(map, 1).empty());
+}
+
 TEST_CASE_METHOD(Planned, "groups do not grow with their cluster beyond the room of its hosts") {
   add_host(1);
   for (const std::uint64_t id : {1u, 2u}) apply(WantGroup{{id}, 1});

@@ -364,7 +364,11 @@ std::vector<Command> plan(const ClusterMap& map, const Liveness& hosts, const Co
 }
 
 /// Release 0.13.0 has left a restored group without a number, if the map had forgotten its deletion.
-std::vector<Command> plan_growth(const ClusterMap& map, std::size_t hosts_before) {
+std::vector<Command> plan_growth(const ClusterMap& map, std::size_t own_voters) {
+  // A recovered placement group begins with one voter, however large its cluster is.
+  const auto has_data = [](const auto& each) { return each.second.stored != 0; };
+  const std::size_t hosts_before =
+      std::max(own_voters, static_cast<std::size_t>(std::ranges::count_if(map.groups.uses(), has_data)));
   const auto counts = [&map](const auto& each) { return map.is_active(each.first) && each.second.has_joined; };
   const std::uint64_t wanted =
       std::min(kDefaultReplicas, static_cast<std::size_t>(std::ranges::count_if(map.hosts, counts)));

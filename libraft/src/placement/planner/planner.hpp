@@ -43,8 +43,8 @@ struct Liveness {
                                                        const Configuration& own);
 
 /// Returns the commands that let groups grow with their cluster, up to kDefaultReplicas. They concern each group that
-/// had a voter on all of the `hosts_before`, and each without a number of voters.
-[[nodiscard]] LIBRAFT_EXPORT std::vector<Command> plan_growth(const ClusterMap& map, std::size_t hosts_before);
+/// has as many voters as the placement group and one on each host with replicas, and each without a number of voters.
+[[nodiscard]] LIBRAFT_EXPORT std::vector<Command> plan_growth(const ClusterMap& map, std::size_t own_voters);
 
 /// Returns the members to which the placement group should change, if any.
 [[nodiscard]] LIBRAFT_EXPORT std::optional<Membership> plan_own_members(const ClusterMap& map, const Liveness& hosts,
