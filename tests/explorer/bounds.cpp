@@ -120,8 +120,10 @@ std::vector<ScriptLine> two_logs() {
 /// Node 2 led term 2, and began to replace node 1 by its second incarnation, node 4. Only these two have the joint
 /// configuration, so both incarnations can campaign. `then` follows.
 std::vector<ScriptLine> twin_admitted(const std::vector<ScriptLine>& then) {
-  std::vector<ScriptLine> script{times_out(2),        settle(2, 3),      settle(2, 1), loses_all(),
-                                 sends_heartbeats(2), settle_late(2, 4), loses_all(),  loses_quorum(2)};
+  std::vector<ScriptLine> script{times_out(2), settle(2, 3),        settle(2, 1),
+                                 loses_all(),  sends_heartbeats(2), settle_late(2, 4)};
+  // The next reply says that node 4 has applied its log. A read asks for it before the leader checks its quorum.
+  script.insert(script.end(), {{Action::happen, Happening::read, 2, 0}, settle(2, 4), loses_all(), loses_quorum(2)});
   script.insert(script.end(), then.begin(), then.end());
   return script;
 }

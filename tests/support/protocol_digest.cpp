@@ -1,5 +1,7 @@
 #include "support/protocol_digest.hpp"
 
+#include "core/availability.hpp"
+
 #include <map>
 #include <optional>
 #include <vector>
@@ -106,6 +108,7 @@ void add_progress(Hasher& hasher, const Progress& progress) {
   hasher.add(progress.has_advanced() ? 1 : 0);
   hasher.add(progress.is_saturated() ? 1 : 0);
   if (progress.readiness().is_applying) hasher.add(std::uint64_t{2});
+  if (progress.readiness().is_loading) hasher.add(std::uint64_t{3});
   hasher.add(progress.log_read() != RequestId{} ? 1 : 0);
   hasher.add(progress.has_reading_failed() ? 1 : 0);
   hasher.add(static_cast<std::uint64_t>(progress.state()));
@@ -197,6 +200,7 @@ void add_policy(Hasher& hasher, const Named& named) {
     hasher.add(round.last > state.applying.applied ? round.last.value : 0);
     hasher.add(state.timers.now >= round.late_at ? 1 : 0);
     hasher.add(state.applying.is_behind(state.timers.now) ? 1 : 0);
+    if (is_loading(state)) hasher.add(state.applying.first_commit.value);
   }
   if (state.policy.gates_campaigns) {
     hasher.add(static_cast<std::uint64_t>(state.gate.phase));

@@ -373,9 +373,9 @@ class LIBRAFT_EXPORT RaftNode {
   /// Changes the members of the cluster, and completes when it has exactly the members of `goal` (§4).
   ///
   /// Call it on the leader. Start the new members without NodeOptions::bootstrap; the change waits until they run. The
-  /// cluster sends them its data, makes them voters when they have caught up, and removes the members that are not in
-  /// `goal`. Writes and reads go on meanwhile. A new member that does not answer holds up neither the other new ones
-  /// nor the replacement of a dead voter.
+  /// cluster sends them its data, makes them voters when their state machines have caught up, and removes the members
+  /// that are not in `goal`. Writes and reads go on meanwhile. A new member that does not answer holds up neither the
+  /// other new ones nor the replacement of a dead voter.
   ///
   /// If the majority depends on a living voter whose address changes, the leader tries the new address first. It
   /// returns `errc::no_majority` if the voter does not answer there.

@@ -16,6 +16,7 @@ constexpr int kImpairmentShift = 48;
 constexpr std::uint64_t kImpairmentMask = 3;  // a follower never announces Impairment::stalled_replication
 constexpr std::uint64_t kApplyingBit = std::uint64_t{1} << 50;
 constexpr std::uint64_t kStoppingBit = std::uint64_t{1} << 51;
+constexpr std::uint64_t kLoadingBit = std::uint64_t{1} << 52;
 constexpr std::uint64_t kAnnouncedMicrosMax = std::uint64_t{1} << 50;
 
 std::uint64_t to_micros(Duration duration) {
@@ -58,12 +59,13 @@ Impairment impairment_in(const AppendEntriesReply& reply) {
 
 void announce(const Readiness& readiness, AppendEntriesReply& reply) {
   LogIndex& unused = reply.accepted ? reply.rejected : reply.match;
-  unused.value |= (readiness.is_applying ? kApplyingBit : 0) | (readiness.is_stopping ? kStoppingBit : 0);
+  unused.value |= (readiness.is_applying ? kApplyingBit : 0) | (readiness.is_stopping ? kStoppingBit : 0) |
+                  (readiness.is_loading ? kLoadingBit : 0);
 }
 
 Readiness readiness_in(const AppendEntriesReply& reply) {
   const std::uint64_t bits = (reply.accepted ? reply.rejected : reply.match).value;
-  return {(bits & kApplyingBit) != 0, (bits & kStoppingBit) != 0};
+  return {(bits & kApplyingBit) != 0, (bits & kStoppingBit) != 0, (bits & kLoadingBit) != 0};
 }
 
 void announce(const FollowerTimers& timers, AppendEntriesReply& acceptance) {

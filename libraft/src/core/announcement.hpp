@@ -17,10 +17,11 @@ LIBRAFT_EXPORT void announce(const MemberVersions& versions, AppendEntriesReply&
 LIBRAFT_EXPORT void announce(Impairment impairment, AppendEntriesReply& reply);
 [[nodiscard]] LIBRAFT_EXPORT Impairment impairment_in(const AppendEntriesReply& reply);
 
-/// Why a follower that is not impaired should not lead.
+/// Why a follower that is not impaired should not lead, or get a vote.
 struct Readiness {
   bool is_applying = false;  ///< see Availability::applying
   bool is_stopping = false;
+  bool is_loading = false;  ///< see is_loading()
   friend bool operator==(const Readiness&, const Readiness&) = default;
 };
 void announce(const Readiness& readiness, AppendEntriesReply& reply);

@@ -26,6 +26,15 @@ bool stays_reachable(const State& state, NodeId id, const Progress& progress, co
   return via == NodeId{} || find(members.voters, via) != nullptr || find(members.learners, via) != nullptr;
 }
 
+/// This extends §4.2.1 from the log to the state, because the voter that leaves may be deleted. A load that the state
+/// machine of the leader cannot keep up with holds up no change.
+bool can_serve(const State& state, const Progress& progress) {
+  if (!state.policy.reports_readiness) return true;
+  if (progress.readiness().is_loading || progress.impairment() != Impairment::none) return false;
+  return progress.match() >= state.configurations.newest().at.index &&
+         (!progress.readiness().is_applying || state.applying.is_behind(state.timers.now));
+}
+
 NodeId relay_of(const State& state, NodeId peer) {
   for (const Detour& detour : state.detours) {
     if (detour.peer == peer) return detour.via;
@@ -51,6 +60,14 @@ void watch_state_machine(Context& context) {
   const TimePoint late_at =
       applying.applied < applying.commit ? context.now + state.options.election_timeout / 2 : kNever;
   round = {applying.commit, late_at, context.now >= round.late_at};
+}
+
+bool is_loading(const State& state) {
+  if (!state.policy.reports_readiness) return false;
+  const Applying& applying = state.applying;
+  if (applying.applied < state.log.start().index) return true;
+  return applying.applied < std::max(applying.first_commit, state.configurations.newest().at.index) &&
+         !is_voter(state.configuration(), state.disk());
 }
 
 bool has_backlog(const State& state, LogIndex expected) {

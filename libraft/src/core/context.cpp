@@ -3,6 +3,7 @@
 #include "base/assert.hpp"
 #include "core/announcement.hpp"
 #include "core/attributes.hpp"
+#include "core/availability.hpp"
 
 #include <libraft/codec.hpp>
 
@@ -102,7 +103,7 @@ void reply(Context& context, const Routing& request, MessageBody body, Rests res
     const State& state = context.state;
     announce(state.versions, *answer);
     announce(state.health.impairment, *answer);
-    announce(Readiness{state.applying.is_behind(context.now), state.health.is_stopping}, *answer);
+    announce(Readiness{state.applying.is_behind(context.now), state.health.is_stopping, is_loading(state)}, *answer);
     if (answer->accepted && state.policy.reports_readiness) {
       const CoreOptions& options = state.options;
       announce(FollowerTimers{options.election_timeout, options.heartbeat_interval, state.may_quiesce()}, *answer);

@@ -108,6 +108,8 @@ void on_append_entries(Context& context, const Routing& route, const AppendEntri
   }
   mark_append(context, request, proven);
   take_entries(context, request.entries);
+  if (state.applying.first_commit == LogIndex{} && !request.entries.empty())
+    state.applying.first_commit = request.commit;
   // Entries after the last one of the request may differ from those of the leader (§3.6.2).
   commit_up_to(context, std::min(request.commit, proven));
 

@@ -47,7 +47,15 @@ bool is_absent(Context& context, NodeId id) {
   return progress != nullptr && is_silent(context, *progress, kAbsentTimeouts);
 }
 
-/// New voters count, because they become voters only after they have caught up.
+/// Returns true if a learner, or the new disk of a voter, can get a vote.
+bool is_ready(const Context& context, Progress& progress) {
+  const State& state = context.state;
+  return !is_silent(context, progress) &&
+         progress.has_caught_up(state.log.last().index, context.now, state.options.election_timeout) &&
+         can_serve(state, progress);
+}
+
+/// New voters count, because they become voters only when they are ready.
 template <class Counts>
 bool has_majority(Context& context, const std::vector<Peer>& voters, const Counts& counts) {
   const std::vector<Peer>& present = context.state.configuration().voters;
@@ -150,17 +158,14 @@ std::optional<Configuration> begin_change(Context& context) {
   return std::nullopt;
 }
 
-/// The disk that answers for a voter and has all entries, if it can take the place of the one in the configuration.
+/// The disk that answers for a voter, if it can take the place of the one in the configuration.
 Incarnation disk_to_take(Context& context, const Peer& voter) {
   if (voter.id == context.state.self)
     return voter.incarnation == Incarnation{} ? context.state.incarnation : Incarnation{};
   Progress* progress = context.leader()->followers.find(voter.id);
   if (progress == nullptr || progress->disk() == voter.incarnation || is_silent(context, *progress)) return {};
   // A member that was never heard has no other disk to replace.
-  if (voter.incarnation == Incarnation{}) return progress->disk();
-  const LogIndex last = context.state.log.last().index;
-  return progress->has_caught_up(last, context.now, context.state.options.election_timeout) ? progress->disk()
-                                                                                            : Incarnation{};
+  return voter.incarnation == Incarnation{} || is_ready(context, *progress) ? progress->disk() : Incarnation{};
 }
 
 /// Records the disks of members that were heard for the first time, and lets new disks take the place of lost ones.
@@ -185,11 +190,12 @@ std::optional<Configuration> take_disks(Context& context) {
   return next;
 }
 
-/// Returns true if the disk in the configuration has that configuration, and will answer when the goal is reached.
+/// Returns true if the disk in the configuration has that configuration and a state, and will answer when the goal is
+/// reached.
 bool is_present(Context& context, const Peer& voter) {
-  if (voter.id == context.state.self) return true;
+  if (voter.id == context.state.self) return !is_loading(context.state);
   const Progress* progress = context.leader()->followers.find(voter.id);
-  return progress != nullptr && is_same(voter, {voter.id, progress->disk()}) &&
+  return progress != nullptr && is_same(voter, {voter.id, progress->disk()}) && !progress->readiness().is_loading &&
          stays_reachable(context.state, voter.id, *progress, *context.state.configuration().goal) &&
          progress->match() >= context.state.configurations.newest().at.index;
 }
@@ -224,7 +230,7 @@ std::optional<Configuration> approach_in_part(Context& context, const std::vecto
   return next;
 }
 
-/// Makes the new members voters once all of them have caught up, and removes the others.
+/// Makes the new members voters once all of them are ready, and removes the others.
 std::optional<Configuration> approach_goal(Context& context) {
   const Configuration& now = context.state.configuration();
   const Membership& goal = *now.goal;
@@ -241,12 +247,11 @@ std::optional<Configuration> approach_goal(Context& context) {
       continue;
     }
     Progress* progress = context.leader()->followers.find(voter.id);
-    const LogIndex last = context.state.log.last().index;
     // A member that is too old for the state machine fails when it applies the log, so it must not count.
-    const bool is_ready = progress != nullptr && !is_silent(context, *progress) &&
-                          progress->versions().value_or(MemberVersions{}).supports(now.versions) &&
-                          progress->has_caught_up(last, context.now, context.state.options.election_timeout);
-    if (!is_ready) return std::nullopt;
+    if (progress == nullptr || !progress->versions().value_or(MemberVersions{}).supports(now.versions) ||
+        !is_ready(context, *progress)) {
+      return std::nullopt;
+    }
     voter.incarnation = progress->disk();
     ready.push_back(voter);
   }

@@ -84,9 +84,15 @@ class Progress {
   /// The impairment in the last reply.
   [[nodiscard]] Impairment impairment() const { return impairment_; }
   void set_impairment(Impairment impairment) { impairment_ = impairment; }
-  /// The readiness in the last reply.
+  /// The readiness in the last reply. Only one that covers match() ends `is_loading`.
   [[nodiscard]] const Readiness& readiness() const { return readiness_; }
   void set_readiness(const Readiness& readiness) { readiness_ = readiness; }
+  /// The follower has installed a snapshot, so it restores that next.
+  void expect_loading() { readiness_.is_loading = true; }
+  /// Returns true if the follower still loads its state, and a round of has_caught_up() began after `time`.
+  [[nodiscard]] bool is_awaited_since(TimePoint time) const {
+    return readiness_.is_loading && round_ && round_->begun > time;
+  }
   /// The timers in the last acceptance.
   [[nodiscard]] const FollowerTimers& timers() const { return timers_; }
   void set_timers(const FollowerTimers& timers) { timers_ = timers; }

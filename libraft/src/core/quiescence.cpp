@@ -1,6 +1,7 @@
 #include "core/quiescence.hpp"
 
 #include "base/overloaded.hpp"
+#include "core/availability.hpp"
 #include "core/preferred_leader.hpp"
 #include "core/timers.hpp"
 
@@ -74,7 +75,8 @@ bool have_followers_answered(const State& state, const Leader& leader, const Qui
   return std::all_of(leader.followers.begin(), leader.followers.end(), [&](const auto& each) {
     const Progress& progress = each.second;
     const bool has_answered = progress.heard_at() >= heartbeat.at && progress.match() == heartbeat.commit;
-    const bool lets_rest = progress.timers().may_quiesce && !progress.readiness().is_applying;
+    const Readiness& readiness = progress.readiness();
+    const bool lets_rest = progress.timers().may_quiesce && !readiness.is_applying && !readiness.is_loading;
     return (has_answered && lets_rest) || state.timers.now - progress.heard_at() > state.options.election_timeout;
   });
 }
@@ -187,8 +189,8 @@ bool is_reply_needless(Context& context, const AppendEntries& request) {
   std::optional<std::uint64_t>& round = std::get<Follower>(state.role).acknowledged_round;
   const bool is_round_confirmed = round == request.read_sequence;
   round = request.entries.empty() ? std::nullopt : std::optional(request.read_sequence);
-  const bool has_news =
-      state.health.impairment != Impairment::none || state.health.is_stopping || state.applying.is_behind(context.now);
+  const bool has_news = state.health.impairment != Impairment::none || state.health.is_stopping ||
+                        state.applying.is_behind(context.now) || is_loading(state);
   if (has_news) round.reset();  // the next reply may have to report its end
   return request.entries.empty() && is_round_confirmed && request.commit == state.log.last().index && !has_news;
 }

@@ -209,7 +209,10 @@ void on_append_entries_reply(Context& context, const Routing& route, const Appen
   arm_quorum_check(context);
   progress->set_versions(announcement_in(answer));
   progress->set_impairment(impairment_in(answer));
-  progress->set_readiness(readiness_in(answer));
+  Readiness readiness = readiness_in(answer);
+  // A late reply may be older than the snapshot or the entries that the follower loads.
+  if (!answer.accepted || answer.match < progress->match()) readiness.is_loading |= progress->readiness().is_loading;
+  progress->set_readiness(readiness);
   if (cannot_read_log(context.state, *progress)) {
     // Such a follower refuses entries that fit its log, so its refusals say nothing about that log.
     if (progress->state() != ProgressState::probe) progress->become_probe();
@@ -292,7 +295,9 @@ void announce_commit(Context& context) {
   bool is_waiting = false;
   for (auto& [id, progress] : context.leader()->followers) {
     const bool is_known = progress.told_commit() >= std::min(state.applying.commit, progress.match());
-    if (!progress.is_idle() || is_known) continue;
+    // A small state is loaded long before the next heartbeat, and a change of the members waits for that news.
+    const bool is_polled = progress.is_awaited_since(context.now - state.options.heartbeat_interval);
+    if (!progress.is_idle() || (is_known && !is_polled)) continue;
     const bool is_awaited = progress.told_commit() < progress.awaited_commit();
     if (is_awaited) context.mark(Mark::commit_announced);
     if (is_awaited || is_due) {

@@ -314,7 +314,8 @@ void on_install_snapshot_reply(Context& context, const Routing& route, const Ins
   arm_quorum_check(context);
   if (reply.installed) {
     const LogIndex last = context.state.log.last().index;
-    if (reply.last.index <= last) progress->accepted(reply.last.index, last);
+    const bool is_news = reply.last.index <= last && progress->accepted(reply.last.index, last);
+    if (is_news && context.state.policy.reports_readiness) progress->expect_loading();
     // It may be an earlier snapshot than the one that is being sent. Then entries are enough from now on.
     const bool has_next = reply.last.index <= last && reply.last.index >= context.state.log.start().index;
     if (has_next && progress->snapshot() != nullptr) progress->become_probe();

@@ -247,6 +247,7 @@ struct Applying {
   RequestId log_read;        ///< reads entries to apply from storage; zero: none
   UnappliedBytes unapplied;  ///< handed out and not applied
   ApplyRound round;          ///< stays empty without Policy::reports_readiness
+  LogIndex first_commit;     ///< that a leader has sent with entries since the start; see is_loading()
 
   /// See Availability::applying.
   [[nodiscard]] bool is_behind(TimePoint now) const {

@@ -133,7 +133,7 @@ TEST_CASE("a change for members that have changed since then is refused") {
   REQUIRE(world.run_until([&] { return first->calls == 1; }));
   CHECK(first->is_done());
   const auto second = world.elect().change({1, 2, 3}, options);
-  world.run();
+  REQUIRE(world.run_until([&] { return second->calls == 1; }));
   CHECK(second->error == errc::membership_changed);
 }
 
