@@ -21,6 +21,7 @@ Checks::Checks(const CheckOptions& options)
       versions_(ledger_),
       sessions_(ledger_),
       leaderships_(ledger_),
+      serving_(ledger_),
       states_(ledger_, options.describe_state),
       sleep_(ledger_),
       space_(ledger_),
@@ -124,6 +125,7 @@ void Checks::on_core_started(NodeId node, const CoreOptions& options, const Core
   versions_.on_core_started(node, start);
   sessions_.on_core_started(node, options, start, status);
   leaderships_.on_core_started(node, options, start, status);
+  serving_.on_core_started(node, options, start, status);
   states_.on_core_started(node, options, start, status);
   space_.on_core_started(node, options, start, status);
   if (has_specification_) refinement_.on_core_started(node, options, start, status);
@@ -150,6 +152,7 @@ void Checks::on_stepped(NodeId node, const Core& core) {
   liveness_.on_stepped(node, core);
   versions_.on_stepped(node, core);
   leaderships_.on_stepped(node, core);
+  serving_.on_stepped(node, core);
   space_.on_stepped(node, core);
   const core::Marks& marks = core::state_of(core).marks;
   core::Marks& seen = marks_[node];
@@ -165,6 +168,7 @@ void Checks::on_gauges(NodeId node, const base::NodeSettings& options, const nod
 void Checks::on_failed(NodeId node, const Failure& failure) {
   if (failure.error == errc::io_error || failure.error == std::errc::io_error) ledger_.disks[node].has_failed = true;
   liveness_.on_failed(node, failure);
+  if (failure.reason.contains(injected_restore_error().message())) return;
   if (has_failed_in_pause(failure)) return ledger_.verdicts.report("iL16", node, failure.reason);
   if (is_state_disk_to_blame_ && is_state_disk_to_blame_(node, failure)) return;
   if (has_not_waited_for_space(failure)) return ledger_.verdicts.report("iL18", node, failure.reason);
@@ -233,6 +237,7 @@ void Checks::on_batch(NodeId node, const ApplyBatch& batch) {
   sessions_.on_batch(node, batch);
   clients_.on_batch(node, batch);
   leaderships_.on_batch(node, batch);
+  serving_.on_batch(node, batch);
   states_.on_batch(node, batch);
 }
 
@@ -250,6 +255,7 @@ void Checks::on_restored(NodeId node, const SnapshotMeta& meta) {
   safety_.on_restored(node, meta);
   sessions_.on_restored(node, meta);
   leaderships_.on_restored(node, meta);
+  serving_.on_restored(node, meta);
   states_.on_restored(node, meta);
 }
 

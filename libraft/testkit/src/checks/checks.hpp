@@ -15,6 +15,7 @@
 #include "checks/refinement_check.hpp"
 #include "checks/repair_check.hpp"
 #include "checks/safety_check.hpp"
+#include "checks/serving_check.hpp"
 #include "checks/session_check.hpp"
 #include "checks/sleep_check.hpp"
 #include "checks/space_check.hpp"
@@ -161,6 +162,7 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   VersionCheck versions_;
   SessionCheck sessions_;
   LeadershipCheck leaderships_;
+  ServingCheck serving_;
   StateCheck states_;
   SleepCheck sleep_;
   SpaceCheck space_;

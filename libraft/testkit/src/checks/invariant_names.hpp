@@ -33,6 +33,7 @@ inline constexpr auto kInvariantNames = std::to_array<InvariantName>({
     {"iS16", "no second bootstrap"},
     {"iS17", "older cluster survives split brain"},
     {"iS18", "leader work only while leading"},
+    {"iS19", "new voters can serve"},
     {"iS23", "stored commits are true"},
     {"iS30", "torn writes wait for voters"},
     {"iD1", "term durable before sending"},

@@ -415,7 +415,8 @@ void Nemesis::revive(NodeId id) {
   const bool must_look = settings_.scrub_bytes_per_second == 0 && limits_.is_impaired(id);
   // The reader of a backup uses the disk, so the power can fail while the node is paused.
   const bool must_end =
-      cluster_.is_up(id) && (is_stopping(id) || !cluster_.is_running(id) || cluster_.has_lost_power(id) || must_look);
+      cluster_.is_up(id) && (is_stopping(id) || !cluster_.is_running(id) || cluster_.has_lost_power(id) || must_look ||
+                             cluster_.quirk(id).fails_restore);
   if (must_look && cluster_.is_running(id)) cluster_.waive(Waiver::restarted_to_find_damage);
   if (simulation.is_damaged(id)) cluster_.waive(Waiver::damage_undone);
   if (simulation.is_damaged(id) || must_end) {

@@ -62,6 +62,7 @@ class Nemesis final : public Watcher {
   void on_stopped(NodeId id) override;
   void on_sent(const Message& message) override;
   void on_failed(NodeId id, const Failure& failure) override;
+  void on_core_step(NodeId id, const node::CoreStep& step) override;
 
  private:
   void strike(const FaultEvent& event);

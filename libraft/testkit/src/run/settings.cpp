@@ -110,6 +110,8 @@ constexpr std::array<KindOfFault, kFaults> kKinds{{
     {"clock.wall", "wall clocks are set wrong, a minority by years, while leaders may stamp commands", 200000, false},
     {"disk.old_data", "the nodes begin with unequal logs from a release below the oldest cluster version", 150000,
      false},
+    {"process.bad_restore", "a state machine takes long to restore a snapshot of the leader, or fails to", 400000,
+     false},
 }};
 
 constexpr const KindOfFault& kind_of(Fault fault) {

@@ -99,9 +99,10 @@ enum class Fault : std::uint8_t {
   maintenance,  // no workload, but a phase when all else is healed
   order,
   wall_clock,
-  old_data,  // no workload, but the state of the disks before the first start
+  old_data,     // no workload, but the state of the disks before the first start
+  bad_restore,  // strikes when a node has installed a snapshot
 };
-inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::old_data) + 1;
+inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::bad_restore) + 1;
 inline constexpr std::size_t kFaultsOfTheWholeRun = static_cast<std::size_t>(Fault::partition);
 [[nodiscard]] constexpr bool needs_hosts(Fault fault) {
   return fault >= Fault::group_restart && fault <= Fault::group_turnover;
@@ -159,7 +160,8 @@ enum class Purpose : std::uint64_t {
   order = 9700,
   wall_clock,
   old_data,
-  late_start
+  late_start,
+  restores
 };
 [[nodiscard]] inline Random stream(std::uint64_t seed, Purpose purpose, std::uint64_t part = 0) {
   return Random(seed, static_cast<std::uint64_t>(purpose) + part);

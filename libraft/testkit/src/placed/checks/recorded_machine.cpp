@@ -1,6 +1,7 @@
 #include "placed/checks/recorded_machine.hpp"
 
 #include "base/little_endian.hpp"
+#include "checks/serving_check.hpp"
 
 #include <libraft/error.hpp>
 
@@ -120,6 +121,7 @@ std::unique_ptr<SnapshotTask> RecordedMachine::begin_snapshot() {
 }
 
 std::error_code RecordedMachine::restore(SnapshotReader& snapshot) {
+  if (fails_restores_) return injected_restore_error();
   std::string tag(kTagBytes, '\0');
   for (std::size_t at = 0; at < kTagBytes;) {
     const Result<std::size_t> count = snapshot.read_at(at, std::span(tag).subspan(at));
@@ -141,6 +143,7 @@ std::error_code RecordedMachine::capture_files(const std::string& folder) {
 }
 
 std::error_code RecordedMachine::restore_files(const std::string& folder, const SnapshotMeta& snapshot) {
+  if (fails_restores_) return injected_restore_error();
   const std::shared_ptr<FileSystem> files = transfer_folder().files;
   const Result<std::string> tag = read_file(*files, folder + kTagFile, kTagBytes);
   std::error_code error = tag ? files->remove(folder + kTagFile) : tag.error();

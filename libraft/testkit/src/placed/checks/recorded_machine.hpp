@@ -48,6 +48,8 @@ class RecordedMachine final : public StateMachine, private DurableState {
 
   [[nodiscard]] StateMachine& inner() const { return *machine_; }
   [[nodiscard]] StateId state() const { return state_; }
+  /// From now on, with injected_restore_error().
+  void fail_restores() { fails_restores_ = true; }
 
   void apply(ApplyBatch& batch) override;
   std::unique_ptr<SnapshotTask> begin_snapshot() override;
@@ -68,6 +70,7 @@ class RecordedMachine final : public StateMachine, private DurableState {
   StateDisk* const disk_;
   const Advance advance_;
   StateId state_ = 0;
+  bool fails_restores_ = false;
 };
 
 }  // namespace libraft::testkit::placed

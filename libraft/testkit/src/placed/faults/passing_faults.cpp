@@ -13,9 +13,12 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::array<std::string_view, 12> kMachineFaults{
-    "process.crash", "process.crash", "process.crash_in_write", "process.pause", "disk.stall", "process.hung_apply",
-    "clock.jump",    "disk.slow",     "disk.no_space",          "disk.quota",    "disk.error", "process.stop"};
+constexpr std::array<std::string_view, 13> kMachineFaults{
+    "process.crash",      "process.crash", "process.crash_in_write",
+    "process.pause",      "disk.stall",    "process.hung_apply",
+    "clock.jump",         "disk.slow",     "disk.no_space",
+    "disk.quota",         "disk.error",    "process.stop",
+    "process.bad_restore"};
 constexpr std::array<std::string_view, 5> kLinkFaults{"network.one_way", "network.clog", "network.flap",
                                                       "network.isolation", "network.isolation"};
 constexpr std::array<std::string_view, 7> kBackgroundFaults{
@@ -113,6 +116,11 @@ void PassingFaults::disturb_machine(SimulatedHost& host, std::uint64_t kind) {
     broken_.insert(host.id());
   }
   if (kind == 11) host.stop();
+  if (kind != 12) return;
+  for (SimulatedHost& each : fleet_.hosts) each.machine.restore_time = random_.between(10ms, 3s);
+  if (random_.below(3) == 0) return;
+  host.machine.fails_restores = true;
+  broken_.insert(host.id());
 }
 
 void PassingFaults::disturb_links(NodeId id, std::uint64_t kind) {
@@ -154,7 +162,8 @@ void PassingFaults::end_some() {
     if (kind != 2) continue;
     host.machine.disk.disk.free();
     host.machine.runtime.slow_disk(1);
-    // An error of the disk fails nodes for good. A full disk must need no restart.
+    host.machine.fails_restores = false;
+    // An error of the disk or of a restore fails nodes for good. A full disk must need no restart.
     if (broken_.erase(id) == 0) continue;
     host.crash();
     host.machine.disk.disk.forget_faults();
@@ -168,12 +177,14 @@ void PassingFaults::heal() {
   fleet_.network.set_all({});
   fleet_.site.duplication_ppm = 0;
   is_held_ = false;
+  for (SimulatedHost& host : fleet_.hosts) host.machine.restore_time = {};
   for (const NodeId id : fleet_.started) {
     SimulatedHost& host = fleet_.host(id);
     host.machine.recoveries_until_power_cut = 0;
     host.machine.disk.disk.forget_faults();
     host.machine.disk.disk.free();
     host.machine.runtime.slow_disk(1);
+    host.machine.fails_restores = false;
     // One that is starting or stopping may be about to end.
     const bool is_upgraded = std::exchange(software_[id], Software::newest) != Software::newest;
     if (broken_.erase(id) != 0 || is_upgraded || host.local() == nullptr) host.crash();

@@ -98,6 +98,8 @@ class Machine final : private SimulatedRuntime::Host {
   bool has_allowed_rise = false;                 ///< so its host must not return to the previous release
   bool may_be_wiped = false;                     ///< the host has told the operator so
   TimePoint new_replicas_hang_until;             ///< as if their snapshots were large
+  Duration restore_time{};                       ///< of each snapshot that a leader sends
+  bool fails_restores = false;                   ///< of those snapshots
 
  private:
   static constexpr Duration kWorkDelayMax = std::chrono::milliseconds(2);

@@ -38,7 +38,8 @@ class SimulatedProcess::WatchedNode final : private node::CoreListener, private 
     Components& components = parts.components;
     if (watch_ != nullptr) {
       watchers().on_started(host(), machine_.draw());
-      watch_->machines[host()] = dynamic_cast<RecordedMachine*>(components.state_machine.get());
+      recorded_ = dynamic_cast<RecordedMachine*>(components.state_machine.get());
+      watch_->machines[host()] = recorded_;
       components.storage = has_budget_ ? watched_with_begun_writes(std::move(components.storage), host(), watchers())
                                        : watched(std::move(components.storage), host(), watchers(), nullptr);
       components.state_machine = watched(std::move(components.state_machine), host(), watchers(), nullptr);
@@ -75,6 +76,10 @@ class SimulatedProcess::WatchedNode final : private node::CoreListener, private 
   void on_core_ended() override { watchers().on_core_ended(host()); }
   void on_core_step(const node::CoreStep& step) override {
     watchers().on_core_step(host(), step);
+    if (step.effects.restore) {
+      lanes_.runtime.hang_until(machine_.site.stage.now() + machine_.restore_time);
+      if (recorded_ != nullptr && machine_.fails_restores) recorded_->fail_restores();
+    }
     if (step.after.role != Role::leader || !step.effects.persist || step.effects.persist->entries.empty()) return;
     const Entry& entry = step.effects.persist->entries.front();
     if (entry.id.index == LogIndex{1}) watch_->judge_first_entry(host(), entry);
@@ -118,6 +123,7 @@ class SimulatedProcess::WatchedNode final : private node::CoreListener, private 
   GroupWatch* const watch_;
   const bool has_budget_;
   Machine::Lanes& lanes_ = machine_.take_lanes();
+  RecordedMachine* recorded_ = nullptr;  // null in the placement group
   bool has_failed_ = false;
   bool has_stopped_ = false;
 };

@@ -1,6 +1,7 @@
 // Faults of a node that still answers: its entries get lost, its state machine hangs, or its volume fills up.
 #include "run/nemesis.hpp"
 
+#include "node/inspection.hpp"
 #include "simulation/simulated_disk.hpp"
 
 #include <algorithm>
@@ -30,6 +31,24 @@ void Nemesis::impair(const FaultEvent& event, NodeId node) {
       later(event.lasts, [this, id] { make_room(id); });
     }
   }
+}
+
+// The restore is a job of the apply lane, which has yet to run.
+void Nemesis::on_core_step(NodeId id, const node::CoreStep& step) {
+  if (!step.effects.restore || era_ != 0 || !settings_.faults.contains(Fault::bad_restore)) return;
+  Random random = stream(settings_.seed, Purpose::restores, id.value << 48 ^ step.after.snapshot.index.value);
+  if (random.chance(400000)) return;
+  const Duration timeout = settings_.simulation.core.election_timeout;
+  const Duration lasts = random.log_between(timeout / 10, 10 * timeout);
+  later({}, [this, id, lasts, fails = random.chance(300000)] {
+    if (!cluster_.is_running(id)) return;
+    count(Fault::bad_restore);
+    healed_at_ = std::max(healed_at_, agenda_.now() + lasts);
+    cluster_.simulation().hang_state_machine(id, lasts);
+    if (!fails) return;
+    doom(id);
+    cluster_.quirk(id).fails_restore = true;
+  });
 }
 
 // A start needs space mostly after another fault: for an empty disk, for a repair, or for a new incarnation.

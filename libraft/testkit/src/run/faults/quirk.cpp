@@ -1,5 +1,7 @@
 #include "run/faults/quirk.hpp"
 
+#include "checks/serving_check.hpp"
+
 #include <string>
 #include <utility>
 
@@ -24,6 +26,7 @@ class QuirkyMachine final : public StateMachine {
     return digest && quirk_.since && quirk_.kind == Quirk::Kind::digest ? std::optional(*digest + id_.value) : digest;
   }
   std::error_code restore(SnapshotReader& snapshot) override {
+    if (quirk_.fails_restore) return injected_restore_error();
     quirk_ = {};
     return machine_->restore(snapshot);
   }

@@ -1,4 +1,4 @@
-// Quirk: lets the state machine of one node give other replies or another digest than it should.
+// Quirk: lets the state machine of one node give other replies or another digest than it should, or fail to restore.
 #pragma once
 
 #include <libraft/state_machine.hpp>
@@ -15,6 +15,7 @@ struct Quirk {
   enum class Kind : std::uint8_t { none, replies, digest };
   Kind kind = Kind::none;         ///< takes effect with the next command
   std::optional<LogIndex> since;  ///< that command
+  bool fails_restore = false;     ///< with injected_restore_error()
 };
 
 /// Wraps the state machine of the node `id`. Quirks of different nodes have different effects. `quirk` outlives it.
