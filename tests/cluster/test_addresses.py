@@ -1,7 +1,12 @@
 """Which address a node uses for a peer: the one that it was given, or the one that the cluster has stored."""
 
+import shutil
+
+import pytest
+
 from harness import wait_until
 from harness.releases import NEW_VERSION
+from harness.sharded import Host, addresses, start_hosts
 
 
 def urls_of_peers(node):
@@ -25,6 +30,33 @@ def test_each_node_reaches_its_peers_at_the_addresses_that_it_was_given(cluster)
     n1.start()
     wait_until(lambda: f"at {nowhere} has not answered" in n1.log(), "n1 misses n3")
     assert urls_of_peers(n1) == {"n2": n2.raft_url, "n3": nowhere}
+
+
+@pytest.mark.usefixtures("sandbox")
+def test_a_copy_of_one_host_leaves_the_original_alone_and_becomes_a_cluster_of_its_own(shell):
+    hosts = start_hosts(shell, 3, 46)
+    hosts[0].write("color", "blue")
+    hosts[0].wait_until_safe()
+    place = shell.cwd / "copy"
+    hosts[0].pause()
+    shutil.copytree(hosts[0].folder, place / hosts[0].folder.name)
+    hosts[0].resume()
+    hosts[0].write("color", "green")
+    before = hosts[1].page("/raft/groups")["placement"]
+
+    copy = Host(shell, 1)
+    copy.url, copy.wrapper = "http://127.0.0.1:8041", ["env", "-C", str(place)]
+    copy.start("sharded", *addresses(1, ports=7040))
+    wait_until(lambda: "or it is a copy" in copy.page("/raft/groups").get("addressMismatch", ""), "the copy says so")
+    assert not any(":803" in member["raftUrl"] for member in copy.page("/raft/groups")["members"])
+    copy.raftctl("recover", "all", "--yes")
+    assert copy.wait_read("color") == "blue"
+    copy.write("color", "red")
+    assert not any(":803" in member["raftUrl"] for member in copy.page("/raft/groups")["members"])
+
+    hosts[0].wait_until_safe()
+    assert [host.wait_read("color") for host in hosts] == ["green"] * 3
+    assert {host.page("/raft/groups")["placement"] for host in hosts} == {before}
 
 
 def test_a_move_wins_over_the_given_address_also_after_a_restart(cluster):

@@ -198,6 +198,7 @@ struct HostSummary {
   std::vector<OptionDifference> option_differences = {};
   /// The number of groups that have each host in Status::awaited_voters. The placement group counts too.
   std::map<NodeId, std::size_t> awaited_voters = {};
+  std::string address_mismatch = {};  ///< the Status::address_mismatch of any group, or of the placement group
 };
 
 /// A replica that has had to stop, but may have acknowledged writes that no other one has. The host keeps it until you

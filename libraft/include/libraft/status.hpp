@@ -143,7 +143,7 @@ struct Status {
   Configuration configuration;           ///< the members of the cluster, and the change in progress
   LogId configuration_at;                ///< the log entry with this configuration; zero for NodeOptions::bootstrap
   /// Members that this node looks for at their address in NodeOptions::bootstrap, because it differs from that in
-  /// `configuration`. Each element contains the address in use.
+  /// `configuration`. Each element contains the address in use, which may be none; see `address_mismatch`.
   std::vector<Peer> moved;
   bool is_removed = false;             ///< true if the node knows that the cluster has removed it
   std::vector<PeerProgress> progress;  ///< the followers, ascending by id; empty unless this node leads
@@ -183,6 +183,9 @@ struct Status {
   std::vector<NodeId> awaited_voters = {};
   /// The options in which followers that answer differ from this node; empty unless it leads.
   std::vector<OptionDifference> option_differences = {};
+  /// Sentences that say what to do, while the node runs at a new address that the cluster has not accepted. It may be a
+  /// copy, so it calls no member at a stored address. Mostly empty.
+  std::string address_mismatch = {};
 };
 
 /// Returns how many more voters may stop or fail while the cluster keeps serving. Pass the status of the leader; for

@@ -2,6 +2,7 @@
 
 #include "base/api/availability.hpp"
 #include "base/api/live_options.hpp"
+#include "base/peer_address.hpp"
 #include "core/members.hpp"
 
 #include <fmt/format.h>
@@ -18,9 +19,13 @@ void add_hosts(const Status& status, std::map<NodeId, std::string>& hosts) {
   if (status.is_removed) return;  // it hears of no further change
   const Configuration& members = status.configuration;
   for (const auto* peers : {&members.voters, &members.outgoing_voters, &members.learners}) {
-    for (const Peer& peer : *peers) hosts.try_emplace(peer.id, peer.address);
+    for (const Peer& stored : *peers) {
+      const Peer* const moved = core::find(status.moved, stored.id);
+      std::string& address = hosts[stored.id];
+      if (!base::has_place(address) || (moved != nullptr && base::has_place(moved->address)))
+        address = (moved != nullptr ? *moved : stored).address;
+    }
   }
-  for (const Peer& peer : status.moved) hosts[peer.id] = peer.address;
 }
 
 void add_troubles(const Status& status, HostSummary& summary, std::uint64_t voters_wanted) {
@@ -33,6 +38,7 @@ void add_troubles(const Status& status, HostSummary& summary, std::uint64_t vote
   if (!status.repair.empty()) ++summary.repairing;
   if (!status.abstention.empty() && votes(status.identity.node)) ++summary.abstaining;
   for (const NodeId voter : status.awaited_voters) ++summary.awaited_voters[voter];
+  if (!status.address_mismatch.empty()) summary.address_mismatch = status.address_mismatch;
   summary.divergences += status.divergences.size();
   if (status.state == NodeState::running && status.applied < status.commit)
     summary.entries_to_apply += status.commit.value - status.applied.value;

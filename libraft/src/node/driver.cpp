@@ -270,6 +270,7 @@ void Driver::describe(RoundStatus& status) const {
   const bool is_revised = status.revision != protocol_.revision();
   if (is_revised) {
     status.moved = protocol_.addresses().given_in_use();
+    status.address_mismatch = protocol_.addresses().mismatch();
     status.divergences = protocol_.comparison().divergences();
   }
   if (is_revised || status.progress_revision != progress_revision_) {

@@ -64,6 +64,11 @@ std::unique_ptr<Recovery> Node::make_recovery() {
   plan.follows_repair = repair_ != nullptr;
   plan.revelation = revelation_;
   plan.tombstone = provenance_.tombstone;
+  // A new replica may meet a leader with addresses from before a copy. Under a placement, it need not trust its own,
+  // because the map confirms the others.
+  constexpr std::uint64_t kOfNoAddress = 1;
+  plan.address =
+      provenance_.judging == protocol::Judging::proofs ? kOfNoAddress : protocol::own_address_digest(options_);
   plan.is_suspicion_refuted = repair_ && repair_->is_suspicion_refuted();
   plan.may_salvage = repairs_in_a_row_ < kRepairsInARowMax;
   plan.stops_for_replies = options_.on_different_replies == OnDivergence::stop;

@@ -84,6 +84,7 @@ Status StatusBoard::status() const {
     if (!core_.leader) status.awaited_voters = round_.awaited_voters;
     status.founding_risk = round_.founding_risk;
     status.stranger = round_.stranger;
+    status.address_mismatch = round_.address_mismatch;
     status.clock_error = round_.clock_error;
     if (core_.role == Role::leader) status.option_differences = round_.option_differences;
     status.impairment = round_.impairment;

@@ -79,6 +79,7 @@ struct RoundStatus {
   std::uint64_t progress_revision = 0;
   std::vector<PeerProgress> followers;
   std::vector<Peer> moved;
+  std::string address_mismatch;
   std::vector<NodeId> silent;
   std::vector<NodeId> awaited_voters;
   std::vector<Divergence> divergences;

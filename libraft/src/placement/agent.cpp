@@ -1,6 +1,7 @@
 #include "placement/agent.hpp"
 
 #include "base/descent.hpp"
+#include "base/peer_address.hpp"
 #include "base/to_size.hpp"
 #include "core/members.hpp"
 #include "placement/standing.hpp"
@@ -233,8 +234,8 @@ class Agent::Round {
         is_held_for_reader(status, *entry, map_))
       steps_.commands.emplace_back(ReleaseLeavers{group, entry->revision});
     if (entry->state != State::running || entry->target || must_leave(*entry, self_)) steps_.is_waiting = true;
+    if (!knows_leader(status) || !status.address_mismatch.empty()) give_addresses(group, status);
     if (status.role == Role::leader) return lead(group, status, *entry);
-    if (!knows_leader(status)) give_addresses(group, status.configuration);
     // A placement that was recovered from an older copy may lack the host of the leader, which then cannot read it.
     const Peer* const leader = knows_leader(status) ? core::find(status.configuration, *status.leader) : nullptr;
     if (leader != nullptr && map_.lineage != Lineage{} && map_.find(leader->id) == nullptr)
@@ -250,9 +251,12 @@ class Agent::Round {
   }
 
   /// Only a leader stores the new address of a host, and the election may need the vote of that host.
-  void give_addresses(GroupId group, const Configuration& members) {
+  /// A replica on that host also learns which of its stored addresses it may use.
+  void give_addresses(GroupId group, const Status& status) {
+    const Configuration& members = status.configuration;
     for (Peer& peer : peers_of(core::members(members), members)) {
-      if (peer.id != self_ && peer.address != core::find(members, peer.id)->address)
+      const bool is_confirmed = !status.address_mismatch.empty() && map_.find(peer.id) != nullptr;
+      if (peer.id != self_ && (is_confirmed || peer.address != core::find(members, peer.id)->address))
         steps_.addresses.emplace_back(group, std::move(peer));
     }
   }
@@ -408,7 +412,8 @@ class Agent::Round {
     for (const NodeId id : hosts) {
       const HostEntry* const host = map_.find(id);
       const Peer* const member = core::find(present, id);
-      const bool keeps = member != nullptr && (host == nullptr || !host->has_moved);
+      const bool keeps =
+          member != nullptr && (host == nullptr || (!host->has_moved && base::has_place(member->address)));
       peers.push_back({id, keeps ? member->address : host != nullptr ? host->address : std::string()});
     }
     return peers;

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <set>
 #include <utility>
@@ -25,6 +26,19 @@ constexpr int kBusyRounds = 40;
 /// Keeps an entry far below CoreOptions::command_bytes_max.
 constexpr std::size_t kCommandsOfEntry = 250;
 constexpr std::size_t kCommandsOfRound = 4000;
+
+/// Returns true if the placement group has a new address of this member, and the map has not followed yet.
+bool awaits_address(const ClusterMap& map, const Configuration& own, NodeId id) {
+  const HostEntry* const host = map.find(id);
+  const Peer* const member = core::find(own, id);
+  return host != nullptr && member != nullptr && host->is_moving == (host->address == member->address);
+}
+
+/// The map of a copy has the addresses of the original until the placement group and then the map have replaced them.
+bool may_be_copy(const ClusterMap& map, const Status& own) {
+  const auto awaits = std::bind_front(awaits_address, std::cref(map), std::cref(own.configuration));
+  return !own.address_mismatch.empty() || std::ranges::any_of(core::members(own.configuration), awaits);
+}
 
 }  // namespace
 
@@ -309,7 +323,8 @@ Steps Placer::decide(const ClusterMap& map) {
 
 task::Task<Expected<>> Placer::reconcile() {
   const std::shared_ptr<const ClusterMap> map = map_->copy();
-  const bool are_groups_open = are_groups_open_;
+  const bool are_groups_open =
+      are_groups_open_ && !may_be_copy(*map, status_of(routing::kPlacementGroup).value_or(Status()));
   Steps steps = are_groups_open ? decide(*map) : Steps();
   const std::vector<GroupId> unsettled = map->groups.unsettled();
   may_be_founding_ = std::any_of(unsettled.begin(), unsettled.end(),
@@ -354,11 +369,30 @@ void Placer::lead(const ClusterMap& map, const Status& own, Steps& steps) {
   const bool grows = !planned.empty();
   if (!grows) planned = plan(map, hosts, own.configuration);
   std::move(planned.begin(), planned.end(), std::back_inserter(steps.commands));
-  if (auto goal = plan_own_members(map, hosts, own.configuration); goal && !grows) {
+  if (awaits_address(map, own.configuration, setup_.self.host)) {
+    replace_old_addresses(map, own, steps);
+  } else if (auto goal = plan_own_members(map, hosts, own.configuration); goal && !grows) {
     steps.changes.push_back({routing::kPlacementGroup, *std::move(goal), own.configuration_at});
   }
   // The planner gets no signal when the placement group has changed its members.
   if (!steps.changes.empty() || own.configuration.goal) steps.is_waiting = true;
+}
+
+/// The planner takes the addresses of the members of the placement group into the map. Those of the other hosts may
+/// belong to the original of a copy. They change first, unless the placement group was free to use them.
+void Placer::replace_old_addresses(const ClusterMap& map, const Status& own, Steps& steps) const {
+  for (const auto& [id, host] : map.hosts) {
+    const bool is_member = core::is_member(own.configuration, id);
+    // If a person has moved this host, the addresses of other moves are from a person too.
+    const bool is_settled = !host.is_moving || map.find(setup_.self.host)->is_moving;
+    if (host.state == HostEntry::State::removed || (is_member && is_settled)) continue;
+    const Peer* const given = core::find(setup_.options.bootstrap->voters, id);
+    if (hosts_.contains(id) && given == nullptr) continue;
+    const std::string address = hosts_.contains(id) ? given->address : "";
+    steps.commands.insert(steps.commands.begin(),
+                          host.is_moving ? Command(AddHost{id, address}) : Command(ReportHost{id, address}));
+  }
+  steps.is_waiting = true;
 }
 
 void Placer::on_worked(Expected<> outcome) {

@@ -168,6 +168,7 @@ class LIBRAFT_EXPORT Placer {
   [[nodiscard]] task::Task<Expected<>> reconcile();
   [[nodiscard]] Steps decide(const ClusterMap& map);
   void lead(const ClusterMap& map, const Status& own, Steps& steps);
+  void replace_old_addresses(const ClusterMap& map, const Status& own, Steps& steps) const;
   [[nodiscard]] std::optional<Agent::Seen> look_at(GroupId group) const;
   void on_worked(Expected<> outcome);
   void carry_out(Steps& steps);

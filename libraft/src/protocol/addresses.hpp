@@ -10,6 +10,10 @@
 // Under a placement, no member counts as unmoved, because its host may have moved before the group had it. The
 // address of a host that has moved also becomes the given one, because a group without a leader cannot store it.
 //
+// A node whose own address has changed may be a copy, and the stored addresses those of the original. So it calls
+// nobody at a stored address, until the cluster has stored its new one or an unmoved member has called it. The stored
+// addresses of a copy change all at once, so none of the old ones is left then (decision 70).
+//
 // A leader changes stored addresses in two ways (address_changes.cpp):
 // - A trial comes before a requested change. A stored address holds at once, so a wrong one would leave no majority
 //   that could correct it. A leader cannot try its own address. If the majority depends on that, it hands over.
@@ -21,6 +25,7 @@
 #include "protocol/input.hpp"
 
 #include <algorithm>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -29,19 +34,34 @@
 
 namespace libraft::protocol {
 
+/// Returns the Metadata::address for these options; zero if they have no address for this node.
+[[nodiscard]] std::uint64_t own_address_digest(const NodeOptions& options);
+
 /// Invariant: each ChangeWanted gets one ChangeJudged.
 class Addresses {
  public:
-  Addresses(NodeId self, Configuration given) : self_(self), given_(std::move(given)) {}
+  /// `accepted` is the stored Metadata::address.
+  Addresses(const NodeOptions& options, std::uint64_t accepted);
 
   /// Takes the configuration that is in force from now on.
   void update(Configuration stored, AddressHistory history);
   /// Changes to the other address of a member that does not answer. Returns it, or nullopt if there is no other one.
   std::optional<std::string> try_other(NodeId id);
 
+  /// Takes a request of this cluster. Returns true if it has ended has_moved().
+  bool on_called(NodeId caller);
+  /// Takes the committed configuration, and returns the Metadata::address to store.
+  [[nodiscard]] std::uint64_t on_committed(const Configuration& committed);
+
+  /// Returns true while this node may be a copy.
+  [[nodiscard]] bool has_moved() const { return has_moved_; }
+  /// Returns Status::address_mismatch.
+  [[nodiscard]] std::string mismatch() const;
+  /// Returns in_use() without the members that this node has no address for.
+  [[nodiscard]] Configuration peers() const;
   /// The members with the addresses in use.
   [[nodiscard]] const Configuration& in_use() const { return in_use_; }
-  /// The members whose given address is in use instead of the stored one.
+  /// Returns Status::moved.
   [[nodiscard]] const std::vector<Peer>& given_in_use() const { return given_in_use_; }
   /// Returns the members that the options list, each with the address in use. This node has its given address.
   [[nodiscard]] std::vector<Peer> listed() const;
@@ -73,8 +93,20 @@ class Addresses {
 
   /// Returns the member from the options if its address differs from the stored one, and otherwise null.
   [[nodiscard]] const Peer* find_other(const Peer& stored) const;
+  /// Returns false if this node tries two addresses of the member in turns.
+  [[nodiscard]] bool has_one_address(const Peer& stored) const;
+  /// Returns true while a new member passes through older configurations, which may be from before a move.
+  [[nodiscard]] bool precedes_this_node() const {
+    return own_ != 0 && is_newcomer_ && stored_.founder != Incarnation{};
+  }
+  [[nodiscard]] bool has_own_address(const Configuration& members) const;
+  /// Returns true if the options list other members, and each at another address than the stored one.
+  [[nodiscard]] bool lists_only_new_addresses() const;
   void choose();
 
+  /// Returns true if `goal` would leave a stored address to a node that does not know that it may be the original's.
+  [[nodiscard]] bool spreads_old_address(const Membership& goal) const;
+  void refuse_after_move(const Context& context, const ChangeWanted& change) const;
   /// Returns true if `goal` gives this node an address that it has neither in the cluster nor in its options.
   [[nodiscard]] bool moves_self(const Membership& goal) const;
   void on_probed(const Context& context, NodeId peer);
@@ -86,10 +118,14 @@ class Addresses {
   [[nodiscard]] std::vector<Peer> candidates(const Context& context) const;
   void advance_poll(const Context& context);
   [[nodiscard]] bool is_agreed(const Context& context, const Peer& candidate) const;
+  /// Adds the members that `agreed` lacks, because a copy must keep no stored address. Returns false if one remains.
+  [[nodiscard]] bool complete_move(std::vector<Peer>& agreed) const;
   void conclude_poll(const Context& context);
 
   NodeId self_;
   Configuration given_;
+  std::uint64_t own_;       // the digest of the address of this node in `given_`, or zero
+  std::uint64_t accepted_;  // see Metadata::address
   Configuration stored_;
   AddressHistory history_;
   std::map<NodeId, std::string> second_choice_;  // members at their second address, while they have this stored one
@@ -98,6 +134,9 @@ class Addresses {
   Trial trial_;
   std::optional<Poll> poll_;
   bool is_placed_ = false;
+  bool has_moved_ = false;
+  bool is_newcomer_ = false;  // it has started without a log, and no configuration has listed it since
+  bool has_warned_ = false;
 };
 
 }  // namespace libraft::protocol

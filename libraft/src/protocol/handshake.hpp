@@ -57,6 +57,10 @@ class Handshake {
   void store_commit_after(Duration delay) { commit_store_delay_ = delay; }
   /// See Metadata::plain_snapshot. Ignores zero.
   void set_plain_snapshot(const Context& context, std::uint64_t digest);
+  /// See Metadata::address.
+  void set_address(const Context& context, std::uint64_t digest) {
+    if (std::exchange(metadata_.address, digest) != digest) store(context);
+  }
   [[nodiscard]] const Metadata& metadata() const { return metadata_; }
   /// The members that have seen this start, and know of none that the disk lacks.
   [[nodiscard]] const std::set<NodeId>& witnesses() const { return witnesses_; }

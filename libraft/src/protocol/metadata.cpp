@@ -71,15 +71,17 @@ std::string encode_metadata(const Metadata& metadata) {
   if (!members.empty()) io.varint(metadata.members.at.index.value, metadata.members.at.term.value);
   const bool has_commit = metadata.commit != LogId{};
   const bool has_digest = metadata.plain_snapshot != 0;
-  const bool has_tail = has_commit || metadata.outvoted;
+  const bool has_tail = has_commit || metadata.outvoted || metadata.address != 0;
   if (metadata.suspects_loss || has_digest || has_tail) out.boolean(metadata.suspects_loss);
   if (has_digest || has_tail) out.boolean(has_digest);
   if (has_digest) out.fixed(metadata.plain_snapshot);
   if (has_tail) out.boolean(has_commit);
   if (has_commit) io.varint(metadata.commit.index.value, metadata.commit.term.value);
-  if (metadata.outvoted) {
+  if (metadata.outvoted || metadata.address != 0) out.boolean(metadata.outvoted.has_value());
+  if (metadata.outvoted) divergence_fields(io, *metadata.outvoted);
+  if (metadata.address != 0) {
     out.boolean(true);
-    divergence_fields(io, *metadata.outvoted);
+    out.fixed(metadata.address);
   }
   return bytes;
 }
@@ -106,6 +108,7 @@ Result<Metadata> decode_metadata(std::string_view bytes) {
   if (in.at() < input.size() && in.byte("the committed entry") == 1)
     io.varint(metadata.commit.index.value, metadata.commit.term.value);
   if (in.at() < input.size() && in.byte("the divergence") == 1) divergence_fields(io, metadata.outvoted.emplace());
+  if (in.at() < input.size() && in.byte("the address") == 1) metadata.address = in.fixed("the address");
   // A later release may append fields, and a node can return from it while the cluster version is held.
   if (in.failed()) return in.error();
   return metadata;

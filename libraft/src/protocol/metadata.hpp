@@ -42,6 +42,8 @@ struct Metadata {
   std::optional<Divergence> outvoted = {};
   /// A recent committed entry, or zero; see core::Policy::stored_commit.
   LogId commit = {};
+  /// The digest of the own address at which this node is known to be no copy, or zero; see Addresses.
+  std::uint64_t address = 0;
 
   void add_start(std::uint64_t nonce);
   /// Remembers the latest of the starts of a peer, unless they lack the one seen before. Returns true for a change.

@@ -66,7 +66,7 @@ Protocol::Protocol(const NodeOptions& options, const CoreStart& start, Setup set
       restore_check_(options, start, setup.judging == Judging::all && setup.metadata.starts.size() <= 1),
       handshake_(options.core, start, std::move(setup.metadata), setup.judging),
       joining_(options, status_),
-      addresses_(self_.node, options.bootstrap.value_or(Configuration{})),
+      addresses_(options, handshake_.metadata().address),
       comparison_(setup.origin, setup.rpc_bytes_max, start.now) {
   handshake_.allow(setup.allowed_history);
   handshake_.store_commit_after(setup.limits.commit_store_delay);
@@ -139,6 +139,8 @@ const Event* Protocol::step_core(const Context& context, core::Input& input, Eff
   if (effects.refused && effects.refused->reason == PeerRefused::Reason::another_cluster) {
     handshake_.on_refused(context, std::get<MessageReceived>(*event).message);
   }
+  if (status_.commit != status_before_.commit)
+    handshake_.set_address(context, addresses_.on_committed(core_.committed_configuration().value));
   if (effects.restore) comparison_.on_restore();
   return event;
 }
@@ -151,6 +153,11 @@ bool Protocol::on_message(const Context& context, const Message& message) {
   if (unpacked.error) context.out.actions.emplace_back(RpcUnreadable{});
   if (!unpacked.is_for_core) context.out.notices.emplace_back(core::RpcReceived{peer, !is_request(message.body)});
   if (awaits_voters_ && is_request(message.body)) handshake_.ask_latecomer(context, peer);
+  if (addresses_.has_moved() && is_request(message.body) &&
+      !core::is_of_other_cluster(message.route, status_.founder) && addresses_.on_called(peer)) {
+    context.out.actions.emplace_back(PeersChanged{});
+    revise();
+  }
   if (!handshake_.on_message(context, message)) return false;
   for (const rpc::Rpc& rpc : unpacked.rpcs) {
     if (!restore_check_.on_rpc(context, rpc) || !handshake_.on_rpc(context, rpc)) return false;
@@ -167,6 +174,8 @@ void Protocol::on_rpc(const Context& context, const rpc::Rpc& rpc) {
     if (lacks_reply) context.out.send(rpc::reply_to(rpc.route, context.members().founder, rpc::Declined{}));
     return;
   }
+  if (addresses_.has_moved() && is_one_of<rpc::JoinWanted>(rpc.body))
+    return context.reply(rpc.route, rpc::JoinReply{{}, "the node that it asks has moved, or is a copy"});
   RepairSource::on_rpc(context, rpc);
   forwarding_.on_rpc(context, rpc);
   joining_.on_rpc(context, rpc, addresses_.in_use());
@@ -230,7 +239,7 @@ void Protocol::follow_members() {
 }
 
 Configuration Protocol::peers() const {
-  Configuration peers = addresses_.in_use();
+  Configuration peers = addresses_.peers();
   if (joining_.contact()) peers.learners.push_back(*joining_.contact());
   for (const Peer& asked : restore_check_.asked()) {
     if (!core::is_member(peers, asked.id)) peers.learners.push_back(asked);

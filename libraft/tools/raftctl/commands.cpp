@@ -30,7 +30,7 @@ struct Concern {
   const char* introduction;
 };
 constexpr std::array kConcerns{Concern{"repair", "repairs its data"}, Concern{"abstention", "abstains"},
-                               Concern{"foundingRisk", "warns"}};
+                               Concern{"addressMismatch", "warns"}, Concern{"foundingRisk", "warns"}};
 
 std::string concerns_of(const Node& node) {
   std::string text;

@@ -270,8 +270,10 @@ std::string remarks_on_strangers(const Hosts& hosts) {
   for (const HostView& host : answering_hosts(hosts)) {
     if (host.is_contradicted())
       text += fmt::format("The replicas of host {} may not be those of the cluster.\n", host.id);
-    const std::string rival = text_in(host.summary, "rival");
-    if (!rival.empty()) text += fmt::format("Host {} reports: {}\n", host.id, rival);
+    for (const char* const name : {"rival", "addressMismatch"}) {
+      const std::string report = text_in(host.summary, name);
+      if (!report.empty()) text += fmt::format("Host {} reports: {}\n", host.id, report);
+    }
   }
   return text;
 }

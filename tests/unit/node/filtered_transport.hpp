@@ -26,6 +26,7 @@ class FilteredTransport final : public Transport {
   std::error_code start(const Identity& self, MessageSink& sink) override { return inner_->start(self, sink); }
   void stop() noexcept override { inner_->stop(); }
   void set_peers(std::span<const Peer> peers) override {
+    addresses_.clear();
     for (const Peer& peer : peers) addresses_[peer.id] = peer.address;
     inner_->set_peers(peers);
   }

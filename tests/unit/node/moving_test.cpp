@@ -4,6 +4,8 @@
 #include "node_world.hpp"
 #include "support/catch.hpp"
 
+#include <algorithm>
+#include <set>
 #include <string>
 
 using namespace libraft;
@@ -16,6 +18,7 @@ struct AddressedWorld : NodeWorld {
   AddressedWorld() : NodeWorld(3) {
     for (std::uint64_t id = 1; id <= 3; ++id) {
       filter_by_address((*this)[id], [this](const Message& message, const std::string& address) {
+        if (is_request(message.body)) called.insert(address);
         return !is_request(message.body) || address.starts_with(subnet);
       });
       give((*this)[id], "old-");
@@ -43,7 +46,21 @@ struct AddressedWorld : NodeWorld {
     return outcome;
   }
 
+  /// Stops all nodes. Their data then stand for a copy, whose original keeps the old addresses.
+  void copy() {
+    subnet = "new-";
+    for (std::uint64_t id = 1; id <= 3; ++id) {
+      (*this)[id].crash();
+      give((*this)[id], "new-");
+    }
+    called.clear();
+  }
+  [[nodiscard]] bool has_called_original() const {
+    return std::ranges::any_of(called, [](const std::string& address) { return address.starts_with("old-"); });
+  }
+
   std::string subnet = "old-";
+  std::set<std::string> called;
 };
 
 std::vector<std::uint64_t> voters_of(const Member& member) {
@@ -130,7 +147,56 @@ TEST_CASE("the cluster stores the new addresses of its running members although 
   world.pass(30s);
   CHECK(AddressedWorld::stored(world.elect(), {1}) == "new-1");
   CHECK(AddressedWorld::stored(world.elect(), {2}) == "new-2");
-  CHECK(AddressedWorld::stored(world.elect(), {3}) == "old-3");
+  CHECK(AddressedWorld::stored(world.elect(), {3}) == "new-3");
+}
+
+TEST_CASE("a copy of one node calls no stored address, even a listed one, and says what it is") {
+  AddressedWorld world;
+  REQUIRE(world.move({2}, "old-alias")->is_done());
+  world.copy();
+  std::vector<Peer>& given = world[1].options.bootstrap->voters;
+  given.at(2).address = "old-3";
+  given.resize(GENERATE(1u, 2u, 3u));
+  for (int start = 1; start <= 2; ++start) {
+    world.create_and_start(world[1]);
+    world.pass(30s);
+    CHECK_FALSE(world.has_called_original());
+    CHECK(world[1].status().address_mismatch.contains("or it is a copy"));
+    world[1].crash();
+  }
+  CHECK(world[1].logger->count("kvserver --recover") > 0);
+}
+
+TEST_CASE("a copy with a majority forgets the addresses of the members that it does not list") {
+  AddressedWorld world;
+  world.copy();
+  for (std::uint64_t id = 1; id <= 2; ++id) {
+    world[id].options.bootstrap->voters.pop_back();
+    world.create_and_start(world[id]);
+  }
+  world.pass(5s);
+  const NodeId follower{3 - world.elect().id.value};
+  CHECK(world.move(follower, "new-" + std::to_string(follower.value))->error == errc::invalid_argument);
+  world.pass(30s);
+  CHECK(AddressedWorld::stored(world.elect(), {1}) == "new-1");
+  CHECK(AddressedWorld::stored(world.elect(), {3}).empty());
+  CHECK(world[1].status().address_mismatch.empty());
+  CHECK_FALSE(world.has_called_original());
+}
+
+TEST_CASE("a node that has moved alone takes part once an unmoved member has called it") {
+  AddressedWorld world;
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    world[id].crash();
+    world[id].options.bootstrap->voters.at(0).address = "old-other";
+  }
+  world.create_and_start(world[1]);
+  world.called.clear();
+  world.pass(10s);
+  CHECK_FALSE(world.has_called_original());
+  world.create_and_start(world[2]);
+  world.elect();
+  CHECK(world[1].status().address_mismatch.empty());
 }
 
 TEST_CASE("a joiner that never answers holds up neither another one nor the replacement of a dead voter") {

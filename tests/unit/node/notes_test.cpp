@@ -67,6 +67,10 @@ TEST_CASE("a memo survives its encoding, and stays within the bound of Storage::
   CHECK(decode_metadata(encode_metadata(memo) + "later fields").value() == memo);
   memo.plain_snapshot = 0;
   CHECK(decode_metadata(encode_metadata(memo) + "later fields").value() == memo);
+  memo.address = 11;
+  CHECK(decode_metadata(encode_metadata(memo) + "later fields").value() == memo);
+  memo.outvoted.reset();
+  CHECK(decode_metadata(encode_metadata(memo) + "later fields").value() == memo);
 }
 
 TEST_CASE("the starts of an old copy do not replace the start that shows it") {

@@ -125,6 +125,10 @@ class Explanation {
     say("Tell {} at its next start that the cluster exists. A kvserver needs KV_CLUSTER_STATE=existing.", self());
   }
 
+  void describe_move() {
+    if (!status_.address_mismatch.empty()) say("Warning for {}: {}.", self(), status_.address_mismatch);
+  }
+
   void describe_leader() {
     if (is_leader()) return say("{} leads in term {}.", self(), status_.term.value);
     if (status_.leader) return say("{} leads in term {}.", labels_.in_words(*status_.leader), status_.term.value);
@@ -348,6 +352,7 @@ std::string explain(const Status& status, const Labels& labels, std::optional<Lo
   Explanation explanation(status, labels);
   if (!explanation.describe_node()) return explanation.take();
   explanation.describe_leader();
+  explanation.describe_move();
   explanation.describe_abstention();
   explanation.describe_impairment();
   explanation.describe_divergences();

@@ -65,6 +65,7 @@ void write_histories(HostWriter& out, const HostSummary& summary, const Labels& 
     out.member("strangerPlacement", fmt::format("{:016x}", summary.stranger->placement.value));
   }
   if (!summary.rival.empty()) out.member("rival", sentence_of(summary.rival));
+  if (!summary.address_mismatch.empty()) out.member("addressMismatch", sentence_of(summary.address_mismatch));
   if (summary.is_contradicted) out.member("contradicted", true);
 }
 

@@ -195,6 +195,7 @@ std::string status_json(const Status& status, const Metrics& metrics, const Labe
   if (status.is_asleep) out.member("asleep", true);
   if (status.failure) out.bytes("failure", status.failure->reason);
   if (!status.repair.empty()) out.bytes("repair", status.repair);
+  if (!status.address_mismatch.empty()) out.bytes("addressMismatch", status.address_mismatch);
   if (!status.abstention.empty()) out.bytes("abstention", status.abstention);
   if (!status.awaited_voters.empty()) {
     out.key("awaitedVoters").begin_array();

@@ -1,6 +1,7 @@
 #include "host/cluster/host_cluster.hpp"
 
 #include "base/overloaded.hpp"
+#include "base/peer_address.hpp"
 #include "host/cluster/newcomer.hpp"
 #include "host/cluster/survey.hpp"
 #include "host/host_summary.hpp"
@@ -70,7 +71,7 @@ Expected<> HostCluster::join(bool has_placement_data, Incarnation founder) {
   const HostSetup& setup = local_.setup;
   Process& process = local_.process;
   channel_ = std::make_shared<routing::Channel>(
-      process.transport(), Identity{setup.cluster, routing::kPlacementGroup, setup.id, {}}, setup.members);
+      process.transport(), Identity{setup.cluster, routing::kPlacementGroup, setup.id, {}}, host_.first_hosts());
   channel_->set_founder(founder);  // so that not even the first call of a stranger is served
   host_.use(channel_);
   NodeOptions options = placement_options_of(setup, is_on_lost_disk_);
@@ -225,7 +226,8 @@ Task<Expected<>> HostCluster::remove(placement::Remove removal, Duration timeout
 void HostCluster::describe(HostSummary& summary) const {
   const bool has_placement = placer_->map().read([&summary](const placement::ClusterMap& map) {
     for (const auto& [id, host] : map.hosts) {
-      if (host.state != placement::HostEntry::State::removed) summary.hosts.try_emplace(id, host.address);
+      if (host.state != placement::HostEntry::State::removed && !base::has_place(summary.hosts[id]))
+        summary.hosts[id] = host.address;
     }
     return !map.hosts.empty();
   });
@@ -235,6 +237,12 @@ void HostCluster::describe(HostSummary& summary) const {
     summary.placement_voters = placement::replica_set_of(own->configuration.voters, {}).voters;
     if (placement::knows_leader(*own)) summary.placement_leader = own->leader;
     add_disagreements(*own, summary);
+    if (!own->address_mismatch.empty()) {
+      summary.address_mismatch = own->address_mismatch;
+      // A tool must not find the original of a copy either.
+      for (auto& [id, address] : summary.hosts) address.clear();
+      for (const Peer& host : own->moved) summary.hosts[host.id] = host.address;
+    }
     for (const NodeId voter : own->awaited_voters) ++summary.awaited_voters[voter];
   }
   summary.placement = channel_->founder();

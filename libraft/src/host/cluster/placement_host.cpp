@@ -1,7 +1,10 @@
 #include "host/cluster/placement_host.hpp"
 
+#include "base/peer_address.hpp"
 #include "base/printable.hpp"
+#include "core/members.hpp"
 #include "placement/verdict.hpp"
+#include "protocol/addresses.hpp"
 #include "protocol/metadata.hpp"
 
 #include <fmt/format.h>
@@ -24,18 +27,31 @@ Expected<bool> PlacementHost::has_data(Incarnation& founder) {
   if (state.error() == errc::corrupt_data || state.error() == errc::no_space) return true;  // the node repairs or waits
   if (!state) return failed(state.error(), storage->error_detail());
   if (!*state) return false;
-  if (const Result<protocol::Metadata> metadata = protocol::decode_metadata((*state)->memo))
-    founder = metadata->founder;
+  const Result<protocol::Metadata> metadata = protocol::decode_metadata((*state)->memo);
+  if (metadata) founder = metadata->founder;
   // A crash may have come before the metadata. The founder of an only voter is committed all the same.
   const std::vector<ConfigurationAt>& members = (*state)->configurations;
   if (founder == Incarnation{} && !members.empty() && members.back().value.voters.size() == 1)
     founder = members.back().value.founder;
   const Identity& owner = (*state)->identity;
   const HostSetup& setup = local_.setup;
+  if (metadata && !members.empty()) {
+    protocol::Addresses addresses({.id = setup.id, .bootstrap = Configuration{setup.members}}, metadata->address);
+    addresses.update(members.back().value, {});
+    for (const NodeId id : core::members(addresses.in_use())) {
+      if (!base::has_place(core::find(addresses.in_use(), id)->address)) withheld_.push_back(id);
+    }
+  }
   if (owner.cluster == setup.cluster && owner.node == setup.id) return true;
   return failed(errc::identity_mismatch,
                 fmt::format("{} belongs to host {} of cluster {:016x}. Check `id`, `cluster` and `folder`",
                             setup.folder, owner.node.value, owner.cluster.value));
+}
+
+std::vector<Peer> PlacementHost::first_hosts() const {
+  std::vector<Peer> hosts = local_.setup.members;
+  std::erase_if(hosts, [this](const Peer& host) { return placement::contains(withheld_, host.id); });
+  return hosts;
 }
 
 bool PlacementHost::visit(GroupId group, const std::function<void(node::Node&)>& use) {

@@ -24,6 +24,8 @@ class LIBRAFT_EXPORT PlacementHost final : public placement::Host {
   /// Returns true if the host has run the placement group before, and `errc::identity_mismatch` if another host has.
   /// `founder` receives that of the placement, if the data know it.
   [[nodiscard]] Expected<bool> has_data(Incarnation& founder);
+  /// Returns HostSetup::members, without those that this host must not call if it is a copy. Call has_data() first.
+  [[nodiscard]] std::vector<Peer> first_hosts() const;
   void use(std::shared_ptr<routing::Channel> channel) { channel_ = std::move(channel); }
   /// Gets its value when the first open_placement() has ended.
   [[nodiscard]] const task::Future<task::Done>& opened() const { return opened_; }
@@ -54,7 +56,8 @@ class LIBRAFT_EXPORT PlacementHost final : public placement::Host {
 
   LocalGroups& local_;
   std::shared_ptr<routing::Channel> channel_;
-  bool is_stopped_ = false;  // by the claim
+  std::vector<NodeId> withheld_;  // see first_hosts()
+  bool is_stopped_ = false;       // by the claim
   std::mutex node_mutex_;
   std::shared_ptr<node::Node> node_;  // changes under the claim and `node_mutex_`
   const task::Future<task::Done> opened_;

@@ -69,6 +69,7 @@ class Recovery final : private WriteJob {
     OwnVersions versions = {};
     std::uint64_t random = 0;  ///< not zero; for the nonce of this start, or a new incarnation
     core::Tombstone tombstone = {};
+    std::uint64_t address = 0;  ///< the Metadata::address of a node without a log
     // If the node has had a core before:
     HeldState* held = nullptr;  ///< null if the state machine has no command
     bool is_damaged = false;    ///< the storage has reported damage

@@ -193,6 +193,7 @@ void Recovery::take_term_of_tombstone() {
 void Recovery::note_start() {
   next_metadata_ =
       protocol::record_start(recovered_.state, recovered_.metadata, is_revealed(Kind::rolled_back), plan_.random);
+  if (recovered_.state.last == LogId{} && next_metadata_->address == 0) next_metadata_->address = plan_.address;
   next_metadata_bytes_ = protocol::encode_metadata(*next_metadata_);
   if (plan_.lane == nullptr) end(storage_.write_memo(next_metadata_bytes_));
 }

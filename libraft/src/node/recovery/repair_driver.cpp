@@ -46,9 +46,9 @@ RepairDriver::RepairDriver(const base::NodeSettings& options, const Identity& id
                            const Parts& parts)
     : options_(options),
       parts_(parts),
+      addresses_(options, self.metadata.address),
       repair_(options, std::move(self), parts.salvage.damage(),
               parts.held != nullptr ? parts.held->meta.last.index : LogIndex{}),
-      addresses_(identity.node, options.bootstrap.value_or(Configuration{})),
       sender_(parts.transport, identity, parts.reporter.metrics()),
       errands_(parts.runtime, Lane::storage, [this](const Failure& thrown) { fail(thrown.error, thrown.reason); }),
       supplier_(
@@ -63,7 +63,8 @@ void RepairDriver::follow_sources() {
   Configuration sources = repair_.sources(options_);
   if (sources == sources_) return;
   addresses_.update(sources, sources.addresses);
-  sender_.set_peers(addresses_.in_use());
+  if (addresses_.has_moved()) parts_.reporter.log(LogLevel::warning, "{}", addresses_.mismatch());
+  sender_.set_peers(addresses_.peers());
   sources_ = std::move(sources);
 }
 
@@ -83,6 +84,7 @@ void RepairDriver::start() {
 }
 
 void RepairDriver::receive(const Message& message) {
+  if (is_request(message.body) && addresses_.on_called(message.route.from)) sender_.set_peers(addresses_.peers());
   step(&Repair::on_message, message);
 }
 
@@ -110,7 +112,7 @@ void RepairDriver::carry_out(Repair::Action& action) {
                                 dropped.what);
                  },
                  [&](const Repair::Silent& silent) {
-                   if (addresses_.try_other(silent.voter)) sender_.set_peers(addresses_.in_use());
+                   if (addresses_.try_other(silent.voter)) sender_.set_peers(addresses_.peers());
                  },
                  [&](Repair::RebuildStorage& contents) { rebuild(std::move(contents)); },
              },

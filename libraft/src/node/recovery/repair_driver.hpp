@@ -82,8 +82,8 @@ class RepairDriver {
 
   const NodeOptions& options_;
   const Parts parts_;
-  Repair repair_;
   protocol::Addresses addresses_;
+  Repair repair_;
   std::optional<Configuration> sources_;  // that the transport has
   Sender sender_;
   Errands errands_;

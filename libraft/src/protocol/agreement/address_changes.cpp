@@ -43,6 +43,9 @@ void Addresses::on_rpc(const Context& context, const rpc::Rpc& rpc) {
 }
 
 void Addresses::on_time(const Context& context) {
+  // A host warns once, for its placement group.
+  if (has_moved_ && !std::exchange(has_warned_, true))
+    context.out.log(context.self.group == GroupId{} ? LogLevel::warning : LogLevel::info, "{}", mismatch());
   if (context.now >= trial_.ends_at) end_trial(context);
   if (context.now >= trial_.probe_at) {
     trial_.probe_at = context.now + context.options.core.heartbeat_interval;
@@ -57,6 +60,7 @@ void Addresses::on_time(const Context& context) {
 // The trial.
 
 void Addresses::take(const Context& context, ChangeWanted&& change) {
+  if (has_moved_ && context.leads() && spreads_old_address(change.goal)) return refuse_after_move(context, change);
   std::vector<Peer> moved;
   std::vector<Peer> voters;
   std::vector<Peer> silent_moved;
@@ -80,6 +84,32 @@ void Addresses::take(const Context& context, ChangeWanted&& change) {
   trial_ = {std::move(moved), std::move(change), std::move(voters), context.now, ends_at};
   choose();
   context.out.actions.emplace_back(PeersChanged{});
+}
+
+/// A member that leaves keeps its address until the change has ended.
+bool Addresses::spreads_old_address(const Membership& goal) const {
+  const auto stays = [&](NodeId id) {
+    const Peer& stored = *core::find(stored_, id);
+    return base::has_place(stored.address) && find_moved(goal, stored) == nullptr;
+  };
+  const auto is_new = [&](const Peer& wanted) {
+    const Peer* const stored = core::find(stored_, wanted.id);
+    return stored == nullptr || find_moved(goal, *stored) != nullptr;
+  };
+  return std::ranges::any_of(core::members(stored_), stays) &&
+         (std::ranges::any_of(goal.voters, is_new) || std::ranges::any_of(goal.learners, is_new));
+}
+
+/// If only this node has moved, any other voter can store that.
+void Addresses::refuse_after_move(const Context& context, const ChangeWanted& change) const {
+  const Peer* const self = core::find(stored_, self_);
+  for (const PeerProgress& follower : context.core.progress()) {
+    if (self == nullptr || find_moved(change.goal, *self) == nullptr) break;
+    if (follower.is_active && core::find(stored_.voters, follower.id) != nullptr)
+      return static_cast<void>(context.out.actions.emplace_back(ChangeHandedOver{change.number, follower.id}));
+  }
+  context.out.log(LogLevel::warning, "refusing a change of the members that keeps an old address: {}", mismatch());
+  judge(context, change, errc::invalid_argument);
 }
 
 bool Addresses::moves_self(const Membership& goal) const {
@@ -137,7 +167,8 @@ void Addresses::end_trial(const Context& context) {
 std::vector<Peer> Addresses::candidates(const Context& context) const {
   const bool is_settled = context.core.configuration().at.index <= context.status.commit && !stored_.goal &&
                           stored_.outgoing_voters.empty();
-  if (!context.leads() || !is_settled || context.status.awaits_floor) return {};
+  const bool is_on_trial = has_moved_ && !is_idle();
+  if (!context.leads() || !is_settled || context.status.awaits_floor || is_on_trial) return {};
   std::vector<Peer> members = listed();
   std::erase_if(members, [this](const Peer& peer) {
     const Peer* const member = core::find(stored_, peer.id);
@@ -165,11 +196,21 @@ bool Addresses::is_agreed(const Context& context, const Peer& candidate) const {
     const Peer* const used = core::find(members, candidate.id);
     if (used == nullptr ? from == candidate.id : used->address != candidate.address) return false;
   }
-  if (candidate.id != self_) return answers.contains(candidate.id);
+  if (candidate.id != self_) return has_moved_ || answers.contains(candidate.id);
   // The options of this node may be outdated, so another node must confirm them. A single node has no such witness.
   const auto lists_it = [this](const auto& answer) { return core::find(answer.second, self_) != nullptr; };
   if (!context.core.progress().empty()) return std::any_of(answers.begin(), answers.end(), lists_it);
-  return std::find(history_.moved.begin(), history_.moved.end(), self_) == history_.moved.end();
+  return has_moved_ || !std::ranges::contains(history_.moved, self_);
+}
+
+bool Addresses::complete_move(std::vector<Peer>& agreed) const {
+  for (const NodeId id : core::members(stored_)) {
+    if (core::find(agreed, id) != nullptr) continue;
+    const Peer* const given = core::find(given_, id);
+    if (given != nullptr && base::has_place(given->address)) return false;
+    agreed.push_back(*core::find(in_use_, id));
+  }
+  return true;
 }
 
 void Addresses::conclude_poll(const Context& context) {
@@ -182,13 +223,20 @@ void Addresses::conclude_poll(const Context& context) {
   std::vector<Peer> agreed = candidates(context);
   std::erase_if(agreed, [&](const Peer& candidate) { return !is_agreed(context, candidate); });
   poll_->answers.clear();
-  if (agreed.empty()) return;
+  if (agreed.empty() || (has_moved_ && !complete_move(agreed))) return;
+  if (has_moved_ && context.self.group == GroupId{})
+    context.out.log(LogLevel::warning, "the cluster has moved. If it is a copy, it is now a cluster of its own");
   ChangeRequested change{{}, {stored_.voters, stored_.learners}, context.core.configuration().at};
   for (auto* group : {&change.goal.voters, &change.goal.learners}) {
     for (Peer& member : *group) {
       const Peer* const moved = core::find(agreed, member.id);
       if (moved == nullptr) continue;
       member.address = moved->address;
+      if (!base::has_place(member.address)) {
+        context.out.log(LogLevel::warning, "node {} has no address now. Give the cluster its new one, or remove it",
+                        member.id.value);
+        continue;
+      }
       context.out.log(LogLevel::info, "the members reach node {} at {}, so the cluster stores this address",
                       member.id.value, member.address);
     }
