@@ -90,7 +90,7 @@ TEST_CASE("each change of addresses strikes, and the cluster survives it") {
   CHECK(report.violations.empty());
   CHECK(report.faults.contains("members.address"));
   for (const std::string effect : {"members.wrong_address", "members.alias", "members.move", "members.move_all",
-                                   "members.absent_joiner", "network.wrong_address"}) {
+                                   "members.copy", "members.absent_joiner", "network.wrong_address"}) {
     CAPTURE(effect);
     CHECK(report.effects.contains(effect));
   }

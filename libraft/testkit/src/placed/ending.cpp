@@ -101,6 +101,11 @@ void Ending::announce_address() {
     std::erase_if(host.setup.members, [&moved](const Peer& each) { return each.id == moved.id; });
     host.setup.members.push_back(moved);
   }
+  std::vector<Peer>& of_moved = fleet_.host(moved.id).setup.members;
+  for (const Peer& voter : fleet_.host(moved.id).status(kPlacementGroup).configuration.voters) {
+    if (std::ranges::find(of_moved, voter.id, &Peer::id) == of_moved.end())
+      of_moved.push_back(calls_.addition_of(voter.id).host);
+  }
   faults_.restart_all();
   fleet_.run_for(2s);
 }

@@ -121,7 +121,10 @@ void SimulatedNetwork::send(NodeId from, const Message& message) {
   if (relayed && relayed->route.from == from) watchers_of(message).on_sent(*relayed);
   const NodeId to = message.route.to;
   if (!is_member(to)) return;
-  if (is_request(message.body) && !is_at(to, link(from, to).address)) return note("network.wrong_address", from, to);
+  if (const std::string& address = link(from, to).address; is_request(message.body) && !is_at(to, address)) {
+    if (on_wrong_address && !address.empty()) on_wrong_address(from, {to, address});
+    return note("network.wrong_address", from, to);
+  }
   if (link(from, to).loses_large && is_large(relayed ? *relayed : message)) return note("network.large_loss", from, to);
   Frame frame = frame_of(from, message);
   Link& way = link(from, to);

@@ -16,6 +16,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <span>
 #include <string>
@@ -57,6 +58,9 @@ class SimulatedNetwork final : private EventTarget {
   [[nodiscard]] bool is_at(NodeId node, std::string_view address) const { return address.starts_with(place(node)); }
   /// Replaces the addresses at which `from` looks for the other nodes.
   void set_peers(NodeId from, std::span<const Peer> peers);
+
+  /// Gets each request that is sent to an address where its receiver is not. May be empty.
+  std::function<void(NodeId from, const Peer& to)> on_wrong_address;
 
   // Faults, see Simulation.
   void set_all(const LinkFaults& faults);

@@ -49,6 +49,7 @@ std::string_view name_of(Kind kind) {
                                                                   "operator.unwiped_spare",
                                                                   "disk.lost_entries",
                                                                   "disk.damage",
+                                                                  "operator.copy",
                                                                   "operator.wrong_address",
                                                                   "operator.unwiped_machine",
                                                                   "operator.second_bootstrap",
@@ -87,6 +88,7 @@ void Incident::set_up() {
 
 void Incident::end() {
   if (!fleet_.neighbours.empty()) neighbours_.end();
+  if (is_copy_) complete_copy();
 }
 
 bool Incident::begin() {
@@ -203,6 +205,8 @@ bool Incident::strike() {
     case Kind::new_address:
       relocate();
       return true;
+    case Kind::copy:
+      return start_copy();
     case Kind::wiped_founder:
     case Kind::lost_disk:
     case Kind::lost_log:
@@ -409,6 +413,37 @@ void Incident::relocate() {
   }
   calls_.added.insert(victim_);
   random_.below(2) == 0 ? faults_.start(victim_) : faults_.restart_all();
+}
+
+/// The run goes on with the copy. Its hosts list only the first members, and some of them start much later.
+bool Incident::start_copy() {
+  if (host().status({}).commit == LogIndex{}) return false;
+  fleet_.stage.strike(name_of(kind), victim_);
+  is_copy_ = true;
+  for (SimulatedHost& each : fleet_.hosts) each.crash();
+  for (auto& [machine, address] : fleet_.site.addresses) address.insert(0, "copy-");
+  for (SimulatedHost& each : fleet_.hosts) {
+    for (Peer& member : each.setup.members) member.address = fleet_.site.addresses.at(member.id);
+  }
+  fleet_.site.on_wrong_address = [&stage = fleet_.stage](NodeId from, const Peer& to) {
+    stage.fail("iM19", fmt::format("a copy of host {} calls the original of host {} at {}", from.value, to.id.value,
+                                   to.address));
+  };
+  for (const NodeId id : fleet_.started) {
+    if (random_.below(3) == 0) faults_.hold_down(id, random_.between(0s, 10s));
+    faults_.start(id);
+  }
+  return true;
+}
+
+/// The operator lists all hosts on each one, as for a move of the cluster.
+void Incident::complete_copy() {
+  for (SimulatedHost& each : fleet_.hosts) {
+    for (const NodeId id : fleet_.started) {
+      if (core::find(each.setup.members, id) == nullptr) each.setup.members.push_back(calls_.addition_of(id).host);
+    }
+  }
+  faults_.restart_all();
 }
 
 // Backups, and other clusters.

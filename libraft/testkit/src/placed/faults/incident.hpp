@@ -33,13 +33,14 @@ class Incident {
     unwiped_spare,    ///< a host tests a backup, and then joins
     lost_entries,
     damage,
+    copy,  ///< the volumes of all hosts start on other machines
     // See Neighbours.
     wrong_address,
     unwiped_machine,
     second_bootstrap,
     import,
   };
-  static constexpr std::uint64_t kKinds = 19;
+  static constexpr std::uint64_t kKinds = 20;
 
   struct Actors {
     Fleet& fleet;
@@ -94,6 +95,8 @@ class Incident {
   void note_own_placement();
   void rejoin();
   void relocate();
+  [[nodiscard]] bool start_copy();
+  void complete_copy();
   [[nodiscard]] bool damage();
   void lose_entries();
 
@@ -110,6 +113,7 @@ class Incident {
   std::set<GroupId> recovering_in_image_;  // by a map that the victim alone confirms
   bool follows_recovery_ = false;
   bool has_image_of_survivor_ = false;
+  bool is_copy_ = false;
   bool is_away_ = false;  // the victim runs without its own disk, or in another cluster
   std::vector<GroupId> foreign_groups_;
   bool needs_recovery_ = false;

@@ -2,6 +2,7 @@
 
 #include "routing/host_rpc.hpp"
 
+#include <utility>
 #include <vector>
 
 namespace libraft::testkit::placed {
@@ -38,7 +39,9 @@ void AddressedTransport::send(std::span<Message> messages) {
   for (Message& message : messages) {
     Routing& route = message.route;
     if (is_request(message.body) || (route.exchange == 0 && is_neighbour(machine_))) {
-      route.to = machine_of(route.to);
+      const NodeId host = std::exchange(route.to, machine_of(route.to));
+      if (route.to == NodeId{} && known_.contains(host) && directory_.on_wrong_address)
+        directory_.on_wrong_address(machine_, {host, known_.at(host)});
     } else if (route.exchange != 0) {
       route.to = {route.exchange};
     }

@@ -22,7 +22,9 @@ struct Directory {
   [[nodiscard]] NodeId find(NodeId id, const std::string& address) const;
 
   std::map<NodeId, std::string> addresses;  ///< by machine; a host changes its address only while it is down
-  std::map<NodeId, NodeId> neighbours;      ///< their ids, by machine
+  /// Gets each request that is sent to an address without that host. May be empty.
+  std::function<void(NodeId from, const Peer& to)> on_wrong_address;
+  std::map<NodeId, NodeId> neighbours;  ///< their ids, by machine
 };
 
 /// Replies need no address, because they use the connection of the request.

@@ -18,6 +18,8 @@ constexpr std::size_t kWrongAddresses = 3;
 constexpr int kAddressRequestTimeouts = 20;
 /// A leader hands over once for its own address. More changes of the leader have other causes.
 constexpr int kAddressAttempts = 4;
+/// Twice the time for which a leader waits for silent voters before it stores new addresses.
+constexpr int kCopyTimeoutsMax = 20;
 
 }  // namespace
 
@@ -47,6 +49,7 @@ void Relocation::run() {
     left.erase(at);
     start_members();
     if (!await_addresses() || !await_progress("iL13") || !await_followers()) return;
+    network_.on_wrong_address = nullptr;
   }
 }
 
@@ -112,17 +115,36 @@ bool Relocation::move_all() {
   std::erase_if(returning, [this](NodeId id) { return !cluster_.is_up(id); });
   for (const NodeId id : members) kill(id);
   for (const NodeId id : members) move(id);
+  // No node can tell a move from a copy, whose original goes on at the old addresses.
+  network_.on_wrong_address = [this, has_found = false](NodeId from, const Peer& to) mutable {
+    if (std::exchange(has_found, true)) return;
+    host_.find("iS21", fmt::format("a copy of node {} calls the original of node {} at {}", from.value, to.id.value,
+                                   to.address));
+  };
+  if (members.size() > 1 && random_.chance(500000)) run_copy(members);
   for (const NodeId id : members) cluster_.give(id, bootstrap());
   for (const NodeId id : returning) {
     simulation_.run_for(random_.between(Duration::zero(), election_timeout_));
     cluster_.start(id);
   }
-  // A single node that has moved before does not trust its options, because no other node can confirm them.
-  const std::vector<NodeId>& moved = committed().addresses.moved;
-  if (members.size() == 1 && std::find(moved.begin(), moved.end(), members.front()) != moved.end()) {
-    return insist("iL13", goal_with(members.front(), network_.place(members.front())));
-  }
   return await_addresses();
+}
+
+// The options of a cluster that has grown do not list all members.
+void Relocation::run_copy(const std::vector<NodeId>& members) {
+  host_.on_strike({"members.copy", {}, {}, {}});
+  for (const NodeId id : members) {
+    Configuration given = bootstrap();
+    const NodeId first = members[id == members[0] ? 1 : 0];
+    std::erase_if(given.voters,
+                  [&](const Peer& each) { return each.id != id && each.id != first && random_.chance(400000); });
+    cluster_.give(id, std::move(given));
+    if (random_.chance(250000)) continue;
+    cluster_.start(id);
+    simulation_.run_for(random_.between(Duration::zero(), 4 * election_timeout_));
+  }
+  simulation_.run_for(random_.between(Duration::zero(), kCopyTimeoutsMax * election_timeout_));
+  for (const NodeId id : members) kill(id);
 }
 
 bool Relocation::replace_beside_absent_joiner() {

@@ -5,6 +5,7 @@
 //         office, and the clients make progress
 //   iL13  the committed configuration gets the right addresses, on request or after all nodes have moved
 //   iL14  a joiner that never answers does not hold up the replacement of a dead voter
+//   iS21  a copy of the cluster sends no request to an address of the original
 #pragma once
 
 #include "checks/ledger.hpp"
@@ -39,6 +40,10 @@ class Relocation {
   };
   Relocation(Cluster& cluster, Clients& clients, const Ledger& ledger, const Settings& settings, Host host);
 
+  ~Relocation() { network_.on_wrong_address = nullptr; }
+  Relocation(const Relocation&) = delete;
+  Relocation& operator=(const Relocation&) = delete;
+
   void run();
 
  private:
@@ -47,6 +52,8 @@ class Relocation {
   bool state_alias();
   bool move_one();
   bool move_all();
+  /// Runs some of the members at their new places, as a team does with snapshots of their volumes.
+  void run_copy(const std::vector<NodeId>& members);
   bool replace_beside_absent_joiner();
 
   /// Asks the leader for `goal`, and its successor if it gives way. Returns nullopt after a violation.
