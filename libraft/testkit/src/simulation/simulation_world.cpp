@@ -240,6 +240,8 @@ void Simulation::World::leave(Member& member) {
   member.backups.clear();
   if (member.budget) member.runtime->end_life();  // as in bury()
   if (member.log) member.log->close();
+  // The power can fail during the last writes of a stop. The next start must not find the disk still switched off.
+  if (!is_guest() && member.disk && member.disk->has_lost_power()) return bury(member, Unsynced::drawn);
   notice_deleted_folder(member);
 }
 
