@@ -18,7 +18,7 @@ x-settings: &settings
   PEER_IDS: n1,n2,n3
   # No TLS: the nodes have a network of their own, and only this machine reaches the published ports.
   KV_ALLOW_INSECURE: "1"
-  # Once all nodes have run, change this to "existing". A node that lost its volume then bootstraps no second cluster.
+  # Change this to "existing" before the cluster grows to more than twice its first size.
   KV_CLUSTER_STATE: new
 
 services:

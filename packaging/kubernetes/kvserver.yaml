@@ -5,7 +5,7 @@ kind: ConfigMap
 metadata:
   name: kvserver
 data:
-  # Once all pods are ready, change this to "existing". A pod that lost its volume then bootstraps no second cluster.
+  # The first election needs all pods. With "existing", not even the loss of all volumes bootstraps a second cluster.
   KV_CLUSTER_STATE: new
   PEER_IDS: kvserver-0,kvserver-1,kvserver-2
   PEERS: kvserver-0.kvserver-peers:9080,kvserver-1.kvserver-peers:9080,kvserver-2.kvserver-peers:9080

@@ -65,18 +65,18 @@ def add_member(leader, node):
     assert reply.status in (200, 202), reply
 
 
-@matrix({"wal-tcp-1", "json-http-3"}, storage=STORAGES, transport=TRANSPORTS, founders=(1, 3))
+@matrix({"wal-tcp-1", "json-http-2"}, storage=STORAGES, transport=TRANSPORTS, founders=(1, 2))
 def test_a_second_cluster_without_writes_joins_the_real_one(cluster, storage, transport, founders):
-    values = grown(cluster, founders, founders + 2, storage, transport)
-    for node in found_second_cluster(cluster, cluster.nodes[:founders // 2 + 1]):
+    values = grown(cluster, founders, 2 * founders + 1, storage, transport)
+    for node in found_second_cluster(cluster, cluster.nodes[:founders]):
         node.resume()
     cluster.check_keys(values)
 
 
-@matrix({"json-http-1", "wal-tcp-3"}, storage=STORAGES, transport=TRANSPORTS, founders=(1, 3))
+@matrix({"json-http-1", "wal-tcp-2"}, storage=STORAGES, transport=TRANSPORTS, founders=(1, 2))
 def test_a_second_cluster_with_a_write_fails_and_keeps_its_data(cluster, storage, transport, founders):
-    values = grown(cluster, founders, founders + 2, storage, transport)
-    wiped = cluster.nodes[:founders // 2 + 1]
+    values = grown(cluster, founders, 2 * founders + 1, storage, transport)
+    wiped = cluster.nodes[:founders]
     others = found_second_cluster(cluster, wiped)
     cluster.write("rogue", "acknowledged by the second cluster", among=wiped)
     cluster.wait_converged(wiped)
@@ -98,13 +98,13 @@ def test_a_second_cluster_with_a_write_fails_and_keeps_its_data(cluster, storage
     cluster.check_keys(values | {"rogue": None})
 
 
-@matrix({"wal-http-1"}, storage=STORAGES, transport=TRANSPORTS, founders=(1, 3))
+@matrix({"wal-http-1"}, storage=STORAGES, transport=TRANSPORTS, founders=(1, 2))
 def test_founders_that_know_of_their_cluster_wait_for_it(cluster, storage, transport, founders):
-    values = grown(cluster, founders, founders + 2, storage, transport)
-    wiped, others = cluster.nodes[:founders // 2 + 1], cluster.nodes[founders // 2 + 1:]
-    wait_until(lambda: "KV_CLUSTER_STATE=existing" in wiped[0].explain(), "/explain warns of the settings")
+    values = grown(cluster, founders, 2 * founders + 1, storage, transport)
+    wiped, others = cluster.nodes[:founders], cluster.nodes[founders:]
     cluster.stop_nodes()
     wiped[0].start()
+    wait_until(lambda: "KV_CLUSTER_STATE=existing" in wiped[0].explain(), "/explain warns of the settings")
     wait_until(lambda: "KV_CLUSTER_STATE=existing" in wiped[0].log(), "the start warns of the settings")
     lose_folders(wiped)
     for node in wiped:
@@ -115,6 +115,42 @@ def test_founders_that_know_of_their_cluster_wait_for_it(cluster, storage, trans
     cluster.start_nodes(others)
     cluster.check_keys(values)
     assert "foundingRisk" not in wiped[0].status()
+
+
+def test_late_volumes_bootstrap_no_second_cluster(cluster):
+    late, *unmounted = cluster.start(3, env=QUICK)
+    values = cluster.write_keys("old", 3)
+    cluster.wait_healthy()
+    cluster.stop_nodes()
+    for node in unmounted:
+        node.folder.rename(node.folder.with_suffix(".away"))
+        node.start()
+    check_founds_nothing(unmounted)
+    for node in unmounted:
+        wait_until(lambda: "It waits for node n1" in node.log(), "the log names the missing voter")
+        wait_until(lambda: "It waits for n1." in node.explain(), "/explain names the missing voter")
+
+    for node in unmounted:
+        node.stop()
+        node.wipe()
+        node.folder.with_suffix(".away").rename(node.folder)
+    cluster.start_nodes([late, *unmounted])
+    cluster.check_keys(values)
+
+
+def test_the_only_founder_needs_the_state_existing_before_it_becomes_a_minority(cluster):
+    [first] = cluster.start(1, env=QUICK)
+    values = cluster.write_keys("old", 3)
+    cluster.grow(2)
+    third = cluster.add(join=first, env=QUICK)
+    third.start()
+    wait_until(lambda: "KV_CLUSTER_STATE=existing" in third.log().partition("unsafe_growth")[2], "n3 names the step")
+    assert len(first.status()["peers"]) == 1
+
+    first.stop()
+    first.env |= EXISTING
+    first.start()
+    cluster.check_keys(values)
 
 
 @matrix({"wal-tcp-restarted"}, storage=STORAGES, transport=TRANSPORTS, survivor_is=("running", "restarted"))

@@ -93,6 +93,11 @@ Shape changing(Change change, bool pre_vote) {
   return shape;
 }
 
+Shape with_all_votes(Shape shape) {
+  shape.bootstraps_with_majority = false;
+  return shape;
+}
+
 Shape with_twin(Shape shape) {
   shape.has_twin = true;
   return shape;
@@ -317,6 +322,7 @@ std::vector<Bound> make_bounds() {
        {{"empty disks, 1 proposal", free, {}, within({2, 1, 1, 0})},
         {"empty disks, 1 crash", free, {}, within({2, 1, 0, 1})},
         {"empty disks, pre-vote, 1 crash", shipped, {}, within({2, 1, 0, 1})},
+        {"empty disks, the votes of all first voters, 1 crash", with_all_votes(shipped), {}, within({1, 2, 0, 1})},
         {"a leader, 1 proposal and 1 crash", free, elected(), within({2, 1, 1, 1})}}},
       {"elected-quick",
        "elected with 1 proposal or 1 crash (a link keeps the order of messages), and both with 1 message in flight",

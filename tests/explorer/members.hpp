@@ -26,7 +26,8 @@ struct Shape {
   bool has_patience = false;  ///< CoreOptions::torn_write_patience is finite; only with metadata
   bool quiesces = false;      ///< NodeOptions::sleep_interval is set
   bool pre_vote = true;
-  bool disks_lie = false;  ///< a deliberate bug: disks report writes that they have not done
+  bool bootstraps_with_majority = true;  ///< see CoreStart; it allows the most orders of elections
+  bool disks_lie = false;                ///< a deliberate bug: disks report writes that they have not done
 
   [[nodiscard]] std::size_t size() const { return voters + learners + newcomers + (has_twin ? 1 : 0); }
   [[nodiscard]] bool is_twin(std::uint64_t node) const { return has_twin && node == size(); }

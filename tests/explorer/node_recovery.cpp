@@ -59,6 +59,7 @@ void NodeModel::restart(const Restart& why, Outcome& outcome) {
   CoreStart start;
   start.now = now_;
   start.seed = id_.value;
+  start.bootstraps_with_majority = shape_.bootstraps_with_majority;
   start.recovered = stored_state(shape_, id_, disk_);
   protocol::Metadata metadata = protocol::adopt_metadata(start.recovered, why.is_suspicion_refuted).value();
   start.founder = metadata.founder;

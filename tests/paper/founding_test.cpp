@@ -47,6 +47,12 @@ InstallSnapshot snapshot_of_other_cluster(std::uint64_t term, LogId last) {
   return {{term}, {last, {{{1}, {1}}, founded_by(kOtherFounder)}, 1, {}}, 0, Bytes("s")};
 }
 
+/// Gives the nodes the default of CoreStart.
+void format_for_bootstrap(CoreCluster& cluster) {
+  for (CoreNode* node : cluster.nodes()) node->bootstraps_with_majority = false;
+  format_disks(cluster);
+}
+
 /// The node asks its peers whether the cluster exists, as a RaftNode does.
 void probe(CoreCluster& cluster, const CoreNode& node) {
   for (const CoreNode* peer : cluster.nodes()) {
@@ -271,7 +277,7 @@ TEST_CASE("a majority of empty nodes founds no cluster beside a survivor") {
   }
 }
 
-TEST_CASE("a majority that never committed anything can still found the cluster") {
+TEST_CASE("a majority of a placed group that never committed anything can still found it") {
   CoreCluster cluster(3, {}, 1);
   format_disks(cluster);
   cluster.passes = [](const Message& message) {
@@ -285,4 +291,49 @@ TEST_CASE("a majority that never committed anything can still found the cluster"
   cluster.crash(cluster.node(1));
   connect_all(cluster);
   CHECK(cluster.elect());
+}
+
+TEST_CASE("a bootstrap needs the votes of all first voters, and raises no term while one is missing") {
+  for (const bool pre_vote : {true, false}) {
+    CAPTURE(pre_vote);
+    CoreCluster cluster(5, {.pre_vote = pre_vote}, 1);
+    format_for_bootstrap(cluster);
+    connect(cluster, {1, 2, 3, 4});
+    CHECK_FALSE(cluster.elect());
+    for (const CoreNode* node : cluster.nodes()) CHECK(node->core->status().term == Term{});
+    connect_all(cluster);
+    REQUIRE(campaign(cluster, cluster.node(1)));
+    for (const Peer& voter : cluster.node(1).core->committed_configuration().value.voters)
+      CHECK(voter.incarnation == cluster.node(voter.id.value).incarnation);
+    cluster.crash(cluster.node(1));
+    cluster.crash(cluster.node(2));
+    CHECK(cluster.elect());
+  }
+}
+
+TEST_CASE("a first voter with one entry prevents a second bootstrap, although it knows of no commit") {
+  CoreCluster cluster(3, {}, 1);
+  format_for_bootstrap(cluster);
+  with_uncommitted_founder(cluster);
+  CHECK_FALSE(campaign(cluster, cluster.node(1)));
+  CHECK(cluster.node(1).core->status().log_last == LogId{});
+}
+
+TEST_CASE("a voter that was empty at the pre-vote must still vote for the bootstrap") {
+  CoreCluster cluster(3, {}, 1);
+  format_for_bootstrap(cluster);
+  cluster.passes = [](const Message& message) {
+    return message.route.to != NodeId{3} || !std::holds_alternative<RequestVote>(message.body);
+  };
+  CHECK_FALSE(campaign(cluster, cluster.node(1)));
+  CHECK(cluster.node(1).core->status().role == Role::candidate);
+}
+
+TEST_CASE("seven empty voters that campaign at once elect a leader in the first term") {
+  CoreCluster cluster(7, {}, 1);
+  format_for_bootstrap(cluster);
+  for (CoreNode* node : cluster.nodes()) cluster.time_out(*node);
+  cluster.settle();
+  CHECK(cluster.node(1).core->status().role == Role::leader);
+  CHECK(cluster.node(1).core->status().term == Term{1});
 }

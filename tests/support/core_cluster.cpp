@@ -322,6 +322,7 @@ void CoreCluster::restart(CoreNode& node) {
   CoreStart start{recovered, node.applied, false, ++seed_ * 7919 + node.id.value, now_};
   start.cluster_exists = node.cluster_exists;
   start.founder = node.disk.founder;
+  start.bootstraps_with_majority = node.bootstraps_with_majority;
   node.core.emplace(core::make_core(options_, start, {}));
   if (on_restart) on_restart(node, start);
 }

@@ -52,6 +52,7 @@ struct CoreNode {
   bool holds_writes = false;               ///< settling leaves its writes where they are
   bool holds_jobs = false;                 ///< and its jobs
   bool cluster_exists = false;             ///< for its next start
+  bool bootstraps_with_majority = true;    ///< most tests are about later elections, and begin with empty logs
   bool stores_founder = false;             ///< on its disk, as soon as it is committed
 };
 

@@ -372,6 +372,9 @@ struct CoreStart {
   std::uint32_t known_cluster_version = kOldestClusterVersion;
   /// A leader raises a lower state machine version to this one before it takes commands, and waits for no member.
   std::uint32_t state_machine_floor = 0;
+  /// The first leader of a cluster needs the votes of all first voters, because empty nodes cannot tell a first start
+  /// from lost disks. Set this if something else has recorded that the cluster is new. A majority is then enough.
+  bool bootstraps_with_majority = false;
 };
 
 /// Returns the recovered state for a log that is kept in memory, for programs that drive a Core without a Storage.

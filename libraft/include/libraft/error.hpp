@@ -38,6 +38,7 @@ enum class errc {
   invalid_since = 19,       ///< the cluster has not committed `SubmitOptions::since` yet; nothing was appended
   unknown_group = 30,       ///< the hosts have no such group; the error also equals `invalid_argument`
   earlier_command_failed = 31,  ///< this OrderedClient has ended; nothing was done
+  unsafe_growth = 32,           ///< the first voters need `NodeOptions::cluster_exists` first; nothing was changed
   // The outcome is unknown.
   timeout = 20,          ///< the request did not complete in time; a proposed command may still be executed
   leadership_lost = 21,  ///< the command was appended, but this node lost its leadership before it was committed

@@ -178,7 +178,8 @@ struct NodeOptions {
   bool hold_versions = false;
 
   /// Says that the cluster exists already. With an empty storage, the node then never bootstraps one, but waits for a
-  /// leader. Set it once the cluster has started, and always when you replace a disk.
+  /// leader. Without it, a cluster is bootstrapped when all voters of `bootstrap` are empty. So they need this option
+  /// before they become a minority of a growing cluster; see `errc::unsafe_growth`.
   bool cluster_exists = false;
   /// The speed in bytes per second at which the node verifies its stored data in the background. Zero disables this.
   ///
@@ -293,7 +294,7 @@ struct ChangeOptions {
   std::optional<LogId> only_after = {};
   /// The leader refuses a change with `errc::no_majority` if half or more of the future voters do not answer, or if the
   /// change would make the cluster depend on a voter that is impaired, stopping, or relayed by a member that leaves.
-  /// Set this to true to make such a change anyway.
+  /// Set this to true to make such a change anyway, and also one that would end with `errc::unsafe_growth`.
   bool allow_silent_majority = false;
 };
 

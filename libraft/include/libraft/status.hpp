@@ -159,7 +159,8 @@ struct Status {
   std::string repair = {};
   /// A sentence about why this node withholds votes or does not count for a majority; empty if it takes part fully.
   std::string abstention = {};
-  /// A sentence that warns that the options would bootstrap a second cluster if the storage were lost; mostly empty.
+  /// A sentence that warns that the loss of half of the disks or fewer would bootstrap a second cluster, because this
+  /// first voter of a grown cluster lacks NodeOptions::cluster_exists; mostly empty.
   std::string founding_risk = {};
   Impairment impairment = Impairment::none;  ///< why this node cannot do its job
   std::optional<DiskSpace> space = {};       ///< nullopt if the free space is unknown

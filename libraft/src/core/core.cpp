@@ -320,6 +320,7 @@ State::State(const base::CoreSettings& settings, const CoreStart& start)
       first_attributes(start.first_attributes),
       configurations(start.recovered.configurations),
       founder(start.founder),
+      bootstraps_with_majority(start.bootstraps_with_majority),
       term(start.recovered.hard_state.term),
       vote(start.recovered.hard_state.vote),
       log(start.recovered) {

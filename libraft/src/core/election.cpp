@@ -22,10 +22,10 @@ constexpr unsigned kHurriedRoundsMax = 3;
 
 /// If a round trip is longer than a turn, two voters grant each other's pre-vote, and split the vote (§9.2). But the
 /// request of the earlier one arrives before the answers to the later one, however long the link is. So the later one
-/// gives its attempt up, and waits for the request for its vote.
+/// gives its attempt up, and waits for the request for its vote. In a bootstrap, any second candidate splits the vote.
 void yield_turn(Context& context, NodeId candidate) {
   State& state = context.state;
-  if (!is_failover(context) || state.timers.election == kNever) return;
+  if (!(is_failover(context) || needs_all_votes(state)) || state.timers.election == kNever) return;
   if (!campaigns_before(state.configuration(), candidate, state.self)) return;
   if (std::holds_alternative<PreCandidate>(state.role)) become_follower(context, state.term, std::nullopt);
   state.timers.election = std::max(state.timers.election, context.now + state.options.election_timeout / 4);
@@ -92,6 +92,8 @@ void count_vote(const Context& context, VoteTally& tally, const Routing& route, 
 bool has_won(const Context& context, const VoteTally& tally, LogId floor) {
   const State& state = context.state;
   if (tally.outcome(state.configuration()) != ElectionOutcome::won) return false;
+  const auto has_granted = [&](const Peer& voter) { return tally.has_granted(voter); };
+  if (needs_all_votes(state)) return floor == LogId{} && std::ranges::all_of(state.configuration().voters, has_granted);
   if (state.log.last() >= floor) return true;
   const bool is_elected = tally.without(state.disk()).outcome(state.configuration()) == ElectionOutcome::won;
   context.mark(is_elected ? Mark::elected_by_others : Mark::own_vote_not_counted);
@@ -164,7 +166,7 @@ void on_election_timeout(Context& context) {
   if (!is_voter(context.state.configuration(), context.state.disk())) context.mark(Mark::removed_node_campaigns);
   if (std::holds_alternative<PreCandidate>(context.state.role)) context.mark(Mark::pre_vote_undecided);
   if (std::holds_alternative<Candidate>(context.state.role)) context.mark(Mark::election_timed_out);
-  if (!context.state.options.pre_vote) return campaign(context, false);
+  if (!context.state.options.pre_vote && !needs_all_votes(context.state)) return campaign(context, false);
   become_pre_candidate(context);
   hurry_election(context);
   ask_voters(context, PreVote{{context.state.term.value + 1}, context.state.log.last()}, Rests::on_nothing);

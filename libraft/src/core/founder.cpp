@@ -41,6 +41,10 @@ bool cannot_replace_founder(const State& state, const MessageBody& body) {
 
 }  // namespace
 
+bool needs_all_votes(const State& state) {
+  return state.log.last() == LogId{} && !state.bootstraps_with_majority;
+}
+
 bool awaits_cluster(const State& state) {
   return state.cluster_exists && state.log.last() == LogId{};
 }
@@ -84,7 +88,7 @@ bool brings_committed_history(const Message& message) {
 
 void learn_of_cluster(State& state, const Message& message) {
   if (state.log.last() != LogId{} || founder_in(message) == Incarnation{}) return;
-  // A majority that never committed anything must still be able to found the cluster.
+  // Voters that never committed anything must still be able to found the cluster.
   const auto* append = std::get_if<AppendEntries>(&message.body);
   const bool is_committed =
       append != nullptr ? append->commit != LogIndex{} : !std::holds_alternative<TimeoutNow>(message.body);

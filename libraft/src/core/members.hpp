@@ -6,6 +6,7 @@
 #include <libraft/types.hpp>
 
 #include <compare>
+#include <cstddef>
 #include <optional>
 #include <vector>
 
@@ -36,6 +37,12 @@ struct Disk {
 [[nodiscard]] bool is_joiner(const Configuration& configuration, NodeId id);
 /// Returns all members of the configuration, each once, ascending by id.
 [[nodiscard]] LIBRAFT_EXPORT std::vector<NodeId> members(const Configuration& configuration);
+
+/// Returns true if the first voters are a minority of so many voters. After a loss of their disks alone, they would
+/// bootstrap a second cluster. `first_voters` is zero if they never bootstrap one.
+[[nodiscard]] constexpr bool outgrows(std::size_t voters, std::size_t first_voters) {
+  return first_voters != 0 && 2 * first_voters < voters;
+}
 
 /// Compares members by id and address, as users state them. Their order and their disks do not matter.
 [[nodiscard]] LIBRAFT_EXPORT bool is_equal(const Membership& a, const Membership& b);

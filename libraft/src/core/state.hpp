@@ -348,6 +348,7 @@ struct State {
   bool has_reported_loss = false;  ///< of entries that this node had acknowledged
   Incarnation founder;             ///< known to be committed before this step; zero if there is none
   bool cluster_exists = false;     ///< matters only while the log is empty
+  bool bootstraps_with_majority;   ///< see CoreStart
   LogId lost_last;                 ///< the log once ended here, and has not caught up; otherwise zero
   Tombstone tombstone;             ///< of the replica that the host had before; mostly zero
   base::Boxed<Suspicion> suspicion;

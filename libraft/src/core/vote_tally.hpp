@@ -37,6 +37,7 @@ class VoteTally {
     const auto answer = find(peer);
     return answer == answers_.end() ? Incarnation{} : answer->first.incarnation;
   }
+  [[nodiscard]] bool has_granted(const Peer& peer) const { return answer_of(peer) == 2; }
   /// 0: no answer, 1: refused, 2: granted.
   [[nodiscard]] std::uint64_t answer_of(const Peer& peer) const {
     const auto answer = find(peer);

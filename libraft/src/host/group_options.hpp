@@ -30,5 +30,9 @@ struct GroupOptions {
 
 /// Says why a group with the default options of a host could not start with these changes. Empty if it could.
 [[nodiscard]] std::string objection_without_groups(const LiveOptions& changed);
+/// Returns the number of empty hosts that would bootstrap a placement with this setup, or zero if none would.
+[[nodiscard]] inline std::size_t first_hosts_of(const HostSetup& setup) {
+  return setup.cluster_exists ? 0 : setup.members.size();
+}
 
 }  // namespace libraft::hosting

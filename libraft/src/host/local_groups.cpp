@@ -300,7 +300,10 @@ Task<Expected<>> LocalGroups::start(GroupId group, Batch batch, const placement:
   node::Provenance provenance{placed != nullptr ? placed->founder : Incarnation{}, is_unverified,
                               is_placed_ ? protocol::Judging::proofs : protocol::Judging::all};
   provenance.known_cluster_version = known_version;
-  if (placed != nullptr || (is_opening_ && is_placed_)) provenance.allowed_history.founder.reset();
+  if (placed != nullptr || (is_opening_ && is_placed_)) {
+    provenance.allowed_history.founder.reset();
+    provenance.bootstraps_with_majority = true;  // the map has decided
+  }
   // An operator who has deleted the file of the group in `founded` wants to bootstrap it anew.
   if (parts.options.cluster_exists) provenance.tombstone = records.tombstone_of(group).within(provenance.founder);
   Expected<Replica> replica = process.make_node(std::move(parts));

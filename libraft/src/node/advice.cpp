@@ -1,11 +1,8 @@
 #include "node/advice.hpp"
 
-#include "base/printable.hpp"
 #include "core/members.hpp"
 
 #include <fmt/format.h>
-
-#include <algorithm>
 
 namespace libraft::node {
 
@@ -43,22 +40,20 @@ std::string abstention_of(const CoreStatus& status, const Configuration& members
   return {};
 }
 
-std::string founding_risk_of(const NodeOptions& options, const Configuration& members) {
-  if (!options.bootstrap || options.cluster_exists || members.voters.empty()) return {};
-  const std::vector<Peer>& first = options.bootstrap->voters;
-  if (core::find(first, options.id) == nullptr) return {};
-  // The founders could be this node, all first voters that have left, and as few present ones as a majority needs.
-  const auto has_left = [&](const Peer& peer) { return core::find(members.voters, peer.id) == nullptr; };
-  const auto left = static_cast<std::size_t>(std::count_if(first.begin(), first.end(), has_left));
-  const std::size_t founders = first.size() / 2 + 1;
-  if (2 * (founders - std::min(founders, left)) > members.voters.size()) return {};
-  const std::string who =
-      first.size() == 1 ? "the only first voter" : fmt::format("{} of the {} first voters", founders, first.size());
+std::string bootstrap_wait(const std::vector<NodeId>& missing) {
+  if (missing.empty()) return {};
   return fmt::format(
-      "with empty storages, {} in the settings of this node would bootstrap a second cluster, "
-      "without a majority of the {}. Say in the settings that the cluster exists "
-      "(NodeOptions::cluster_exists)",
-      who, base::counted(members.voters.size(), "present voter"));
+      "this node has no data, and bootstraps a cluster only when all first voters have answered that they are empty. "
+      "It waits for {}",
+      names_of(missing));
+}
+
+std::string founding_risk_of(std::size_t first_voters, const Configuration& members) {
+  if (!core::outgrows(members.voters.size() + 1, first_voters)) return {};
+  return fmt::format(
+      "with empty storages, the {} in the settings of this node would bootstrap a second cluster, without a majority "
+      "of the {} present voters. Say in the settings that the cluster exists (NodeOptions::cluster_exists)",
+      first_voters == 1 ? "only first voter" : fmt::format("{} first voters", first_voters), members.voters.size());
 }
 
 }  // namespace libraft::node

@@ -3,9 +3,9 @@
 
 #include <libraft/configuration.hpp>
 #include <libraft/core.hpp>
-#include <libraft/options.hpp>
 #include <libraft/transport.hpp>
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,7 +23,9 @@ inline constexpr std::string_view kLossAdvice =
 /// Returns Status::abstention. See core::awaited_voters() for `awaited`.
 [[nodiscard]] std::string abstention_of(const CoreStatus& status, const Configuration& members, const Identity& self,
                                         const std::vector<NodeId>& awaited);
+/// Returns Status::abstention while the bootstrap waits for these voters, or an empty string if there are none.
+[[nodiscard]] std::string bootstrap_wait(const std::vector<NodeId>& missing);
 /// Returns Status::founding_risk.
-[[nodiscard]] std::string founding_risk_of(const NodeOptions& options, const Configuration& members);
+[[nodiscard]] std::string founding_risk_of(std::size_t first_voters, const Configuration& members);
 
 }  // namespace libraft::node

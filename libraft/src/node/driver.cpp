@@ -34,7 +34,7 @@ Driver::Driver(const Environment& environment, Host& host, const CoreStart& star
                 {std::move(metadata), environment.origin, environment.transport.limits().message_bytes_max,
                  environment.budget != nullptr, environment.judging, environment.budget != nullptr,
                  environment.tombstone, environment.name, environment.allowed_history, environment.budget != nullptr,
-                 environment.replace_after, environment.options}),
+                 environment.replace_after, environment.options, environment.first_voters}),
       sender_(environment.transport, protocol_.self(), environment.reporter.metrics(),
               [this, is_quarantined = environment.is_quarantined](std::vector<Message>& messages) {
                 if (is_quarantined != nullptr && *is_quarantined) messages.clear();
@@ -282,6 +282,7 @@ void Driver::describe(RoundStatus& status) const {
   status.clock_error = protocol_.profiles().clock_error();
   status.is_quiescent = core::is_quiescent(core());
   status.awaited_voters = core::awaited_voters(core());
+  status.missing_first_voters = protocol_.missing_first_voters();
   subsystems_.each([&](const auto& subsystem) { subsystem.describe(status); });
 }
 

@@ -126,6 +126,7 @@ void Node::begin_to_run(const Recovered& recovered) {
   start.known_cluster_version = std::min(provenance_.known_cluster_version, versions_.announced.newest.cluster);
   start.state_machine_floor = provenance_.state_machine_floor;
   start.cluster_exists = options_.cluster_exists;
+  start.bootstraps_with_majority = provenance_.bootstraps_with_majority;
   if (options_.bootstrap) start.first_attributes = options_.bootstrap->attributes;
   start.founder = recovered.metadata.founder;
   if (start.founder == Incarnation{} && recovered.state.last == LogId{}) start.founder = provenance_.founder;
@@ -156,7 +157,8 @@ void Node::begin_to_run(const Recovered& recovered) {
                                 provenance_.tombstone.within(start.founder),
                                 name,
                                 provenance_.allowed_history,
-                                provenance_.replace_after};
+                                provenance_.replace_after,
+                                provenance_.first_voters.value_or(protocol::first_voters_of(options_))};
   driver_ = std::make_unique<Driver>(environment, *this, start, recovered.metadata, core_listener_);
   if (!recovered.repair.empty()) reporter_.log(LogLevel::warning, "{}", recovered.repair);
   reporter_.on_recovered(driver_->status(), identity_);

@@ -73,6 +73,8 @@ struct Provenance {
   std::optional<Duration> replace_after = {};  ///< of the host, which the placement group compares with the others
   std::uint32_t known_cluster_version = kOldestClusterVersion;  ///< see CoreStart
   std::uint32_t state_machine_floor = 0;                        ///< see CoreStart
+  bool bootstraps_with_majority = false;                        ///< see CoreStart
+  std::optional<std::size_t> first_voters = {};                 ///< instead of protocol::first_voters_of()
 };
 
 // Exported for the testkit, which runs nodes in virtual time.

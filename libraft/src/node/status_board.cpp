@@ -81,6 +81,7 @@ Status StatusBoard::status() const {
     status.repair = repair_;
     if (repair_.empty())
       status.abstention = abstention_of(core_, members_.value, life_.identity, round_.awaited_voters);
+    if (repair_.empty() && status.abstention.empty()) status.abstention = bootstrap_wait(round_.missing_first_voters);
     if (!core_.leader) status.awaited_voters = round_.awaited_voters;
     status.founding_risk = round_.founding_risk;
     status.stranger = round_.stranger;

@@ -49,6 +49,10 @@ struct Environment {
   std::optional<protocol::SessionName> name = {};      ///< see Protocol::Setup
   protocol::AllowedHistory allowed_history = {};       ///< see Provenance
   std::optional<Duration> replace_after = {};          ///< see Provenance
+  std::size_t first_voters = 0;                        ///< see protocol::Surroundings
+
+  /// Returns true for a group that follows the map of its hosts, but not for the placement group itself.
+  [[nodiscard]] bool is_placed_group() const { return reporter.is_placed() && options.group != GroupId{}; }
 
   [[nodiscard]] protocol::Clocks read_clocks() const {
     return {runtime.wall_time(), runtime.boot_time(), machine.time()};
@@ -82,6 +86,7 @@ struct RoundStatus {
   std::string address_mismatch;
   std::vector<NodeId> silent;
   std::vector<NodeId> awaited_voters;
+  std::vector<NodeId> missing_first_voters;
   std::vector<Divergence> divergences;
   std::string founding_risk;
   std::optional<NodeId> stranger;

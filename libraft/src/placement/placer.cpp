@@ -273,11 +273,13 @@ void Placer::on_read(std::error_code error) {
     life_.on_read();
     return begin_work();
   }
-  for (Asked& asked : asked_) {
-    asked.waits_for = error == errc::stopped
-                          ? "waiting for another host to tell of the placement group, because `cluster_exists` is set"
-                          : "waiting for a majority of the placement group. If this host is new, add it on another one";
-  }
+  std::string wait = "waiting for a majority of the placement group. If this host is new, add it on another one";
+  const std::optional<Status> own = asked_.empty() ? std::nullopt : status_of(routing::kPlacementGroup);
+  if (own && own->log_last == LogId{} && life_.stage() == Life::Stage::founding && !own->abstention.empty())
+    wait = "waiting for the placement group: " + own->abstention + ". If this host is new, add it on another one";
+  if (error == errc::stopped)
+    wait = "waiting for another host to tell of the placement group, because `cluster_exists` is set";
+  for (Asked& asked : asked_) asked.waits_for = wait;
   hurry(timeout_ / 8);
   end_round();
 }

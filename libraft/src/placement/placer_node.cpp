@@ -110,8 +110,7 @@ host_rpc::Hello Placer::hello_for(NodeId host, const std::optional<Status>& own)
 
 /// The leader greets the hosts that do not answer it, because any of them may have lost its disk. A host without a
 /// leader greets the voters. Both also greet some others in turn: if each host greeted all, a large cluster that has
-/// lost its leader would be too busy to elect one. The others greet the first members that have never joined, whose
-/// answers may show a mistaken bootstrap.
+/// lost its leader would be too busy to elect one.
 void Placer::greet(const std::optional<Status>& own) {
   const TimePoint now = runtime_.now();
   if (now < greet_at_) return;
@@ -119,16 +118,15 @@ void Placer::greet(const std::optional<Status>& own) {
   if (!own) channel_.connect();
   std::set<NodeId> chosen;
   const bool follows = own && own->leader && own->role != Role::leader && !own->is_removed;
+  if (follows) return;
   if (own) {
-    for (const Peer& voter : own->configuration.voters) {
-      if (!follows || voter.incarnation == Incarnation{}) chosen.insert(voter.id);
-    }
+    for (const Peer& voter : own->configuration.voters) chosen.insert(voter.id);
     for (const PeerProgress& follower : own->progress) {
       if (!follower.is_active || !follower.versions) chosen.insert(follower.id);
     }
   }
   auto next = hosts_.upper_bound(greeted_);
-  for (std::size_t tried = 0, left = follows ? 0 : kGreetedInTurn; tried < hosts_.size() && left > 0; ++tried, ++next) {
+  for (std::size_t tried = 0, left = kGreetedInTurn; tried < hosts_.size() && left > 0; ++tried, ++next) {
     if (next == hosts_.end()) next = hosts_.begin();
     greeted_ = next->first;
     if (next->second && chosen.insert(greeted_).second) --left;
@@ -205,8 +203,7 @@ void Placer::on_confronted(const Confronted& confronted) {
                         .own = {channel_.founder(), *standing},
                         .other = {confronted.route.founder, confronted.standing},
                         .is_bootstrapped = own.log_last != LogId{} && !base::is_bumped(own.log_last.index),
-                        .is_request = confronted.is_request,
-                        .is_awaited = core::has_never_joined(own.configuration, host)};
+                        .is_request = confronted.is_request};
   const bool has_served = life_.serves();
   const Reaction reaction = life_.on_meeting(meeting);
   if (reaction == Reaction::none) return;
@@ -215,7 +212,7 @@ void Placer::on_confronted(const Confronted& confronted) {
   note_stranger({host, meeting.other.founder, has_served ? reaction : Reaction::refuse,
                  standing->lists_receiver && !confronted.is_request,
                  reaction == Reaction::stop && has_served ? kNever : runtime_.now() + kStrangerTimeouts * timeout_});
-  if (has_served && (reaction == Reaction::stop || meeting.is_awaited)) hurry();
+  if (has_served && reaction == Reaction::stop) hurry();
 }
 
 void Placer::note_stranger(Met met) {

@@ -31,7 +31,6 @@ Reaction reaction_to(const Meeting& meeting) {
   if (own.is_empty) return other.lists_receiver && other.is_live && !own.is_live ? Reaction::follow : Reaction::none;
   const core::Encounter met{.is_bootstrapped = meeting.is_bootstrapped,
                             .is_request = meeting.is_request,
-                            .is_awaited = meeting.is_awaited,
                             .has_leader = other.is_live,
                             .knows_earlier_disk = other.recorded != Incarnation{} && other.recorded != own.disk};
   if (core::shows_mistaken_bootstrap(met)) return Reaction::stop;

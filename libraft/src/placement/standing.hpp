@@ -39,7 +39,6 @@ struct Meeting {
   // See core::Encounter.
   bool is_bootstrapped = false;
   bool is_request = false;
-  bool is_awaited = false;
 };
 
 enum class Reaction : std::uint8_t {

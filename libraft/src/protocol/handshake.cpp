@@ -42,6 +42,7 @@ bool is_bootstrapped(const Context& context, const Routing& stranger) {
 Handshake::Handshake(const CoreOptions& options, const CoreStart& start, Metadata stored, Judging judging)
     : metadata_(std::move(stored)),
       judging_(judging),
+      bootstraps_with_majority_(start.bootstraps_with_majority),
       members_at_(start.recovered.configurations.empty() ? LogId{} : start.recovered.configurations.back().at),
       next_round_at_(start.now),
       pause_(options.heartbeat_interval),
@@ -102,11 +103,9 @@ bool Handshake::meet(const Context& context, const rpc::Rpc& rpc, const rpc::Han
   const core::Encounter met{
       .is_bootstrapped = is_bootstrapped(context, route),
       .is_request = rpc.is_request,
-      .is_awaited = core::has_never_joined(members, route.from),
       .has_leader = route.founder == led_stranger_,
       .knows_earlier_disk = handshake.recorded != Incarnation{} && handshake.recorded != context.self.incarnation};
   if (core::shows_mistaken_bootstrap(met)) return true;
-  if (met.is_bootstrapped && met.is_awaited) context.request(route.from, handshake_for(context, route.from));
   if (handshake.is_member || core::is_member(members, route.from))
     context.out.actions.emplace_back(StrangerMet{route.from, route.from_incarnation});
   return false;
@@ -114,8 +113,14 @@ bool Handshake::meet(const Context& context, const rpc::Rpc& rpc, const rpc::Han
 
 bool Handshake::on_message(const Context& context, const Message& message) {
   const NodeId peer = message.route.from;
-  if (std::holds_alternative<PreVoteReply>(message.body) && core::is_member(context.members(), peer)) {
-    probed_.insert(peer);
+  const auto* const answer = std::get_if<PreVoteReply>(&message.body);
+  if (answer != nullptr && core::is_member(context.members(), peer)) {
+    const bool is_first = probed_.insert(peer).second;
+    if (answer->proposed != Term{} && !answer->granted) {
+      empty_.erase(peer);
+    } else if ((is_first || answer->granted) && could_bootstrap(context.status)) {
+      empty_.insert(peer);
+    }
   }
   const auto* const append = std::get_if<AppendEntries>(&message.body);
   if (append != nullptr && core::is_of_other_cluster(message.route, context.status.founder))
@@ -222,6 +227,16 @@ bool Handshake::have_all_answered(const Context& context) const {
                      [&](const Peer& peer) { return peer.id == context.self.node || has_answered(peer.id); });
 }
 
+std::vector<NodeId> Handshake::missing_first_voters(const CoreStatus& status, const Configuration& members,
+                                                    NodeId self) const {
+  std::vector<NodeId> missing;
+  if (!could_bootstrap(status) || bootstraps_with_majority_) return missing;
+  for (const Peer& voter : members.voters) {
+    if (voter.id != self && !empty_.contains(voter.id)) missing.push_back(voter.id);
+  }
+  return missing;
+}
+
 void Handshake::ask_latecomer(const Context& context, NodeId peer) {
   if (has_answered(peer) || core::find(context.members().voters, peer) == nullptr) return;
   if (!latecomers_.insert(peer).second) return;
@@ -243,6 +258,7 @@ void Handshake::on_step(const Context& context, const Event& event, const CoreSt
 
   const LogId members_at = context.core.configuration().at;
   const auto* const peer = std::get_if<PeerChanged>(&event);
+  if (peer != nullptr && peer->event == PeerEvent::unreachable) empty_.erase(peer->peer);
   if (members_at == members_at_ && (peer == nullptr || peer->event != PeerEvent::reachable)) return;
   if (members_at != members_at_) has_new_members_ = context.is_founded();
   members_at_ = members_at;

@@ -1,7 +1,7 @@
 // Handshake: detects a rolled-back disk or split brain, and keeps the metadata of the node.
 //
 // Raft assumes that no node forgets what it has stored (§3.8). These exchanges find the nodes that have:
-// - A node that could bootstrap a cluster probes its peers first. The answer of an established one is a veto.
+// - A node that could bootstrap a cluster probes its peers, to learn whether it exists, and who is missing.
 // - Nodes exchange handshakes when they start and with each vote. A leader also sends one to silent members.
 // - A node whose founding is not committed falls silent toward a leader of another cluster, to get that handshake.
 // - A recovered cluster answers the handshake of a replica of its parent, which stops that one.
@@ -50,6 +50,9 @@ class Handshake {
 
   /// Returns true if all other voters have answered since the start.
   [[nodiscard]] bool have_all_answered(const Context& context) const;
+  /// Returns the voters for which a bootstrap waits, as far as this node has seen. The core decides by votes alone.
+  [[nodiscard]] std::vector<NodeId> missing_first_voters(const CoreStatus& status, const Configuration& members,
+                                                         NodeId self) const;
   /// Asks the sender of a request at once if it has not answered, because it has probably started after this node.
   void ask_latecomer(const Context& context, NodeId peer);
   void allow(AllowedHistory history) { allowed_ = history; }
@@ -85,6 +88,7 @@ class Handshake {
 
   Metadata metadata_;
   Judging judging_;
+  bool bootstraps_with_majority_;
   AllowedHistory allowed_;
   std::optional<LogIndex> caught_up_at_;  // the end of the log when the core stopped suspecting a loss
   bool has_new_members_ = false;
@@ -93,6 +97,7 @@ class Handshake {
   Term refused_term_;            // of that leader
   Incarnation led_stranger_;     // the founder of the last other cluster whose leader has sent entries or a heartbeat
   std::set<NodeId> probed_;      // have answered a probe
+  std::set<NodeId> empty_;       // of these, those that have neither refused a bootstrap nor gone since
   std::set<NodeId> replied_;     // have answered another RPC
   std::set<NodeId> witnesses_;
   std::set<NodeId> latecomers_;  // each is asked once, so that two nodes do not ask each other for ever

@@ -97,6 +97,7 @@ struct ChangeWanted {
   std::uint64_t number = 0;
   Membership goal;
   TimePoint deadline;
+  bool is_placed = false;  ///< the map of the hosts keeps the group from a second bootstrap
 };
 
 // The comparison of replicas.

@@ -26,7 +26,8 @@ bool waits_for_absent_joiners(const Context& context) {
 }
 
 /// Begins the change that adds `joiner`, if this node can do that now.
-rpc::JoinReply admit(const Context& context, const Peer& joiner, const Configuration& in_use) {
+rpc::JoinReply admit(const Context& context, const Peer& joiner, const Configuration& in_use,
+                     const Joining::JudgeGrowth& judge) {
   const auto& [at, members] = context.core.configuration();
   if (!context.leads()) {
     if (const Peer* leader = core::find(in_use, context.status.leader.value_or(NodeId{}))) return {*leader, {}};
@@ -39,9 +40,11 @@ rpc::JoinReply admit(const Context& context, const Peer& joiner, const Configura
   if ((members.goal && !waits_for_absent_joiners(context)) || at.index > context.status.commit) {
     return {{}, "another change of the members is in progress"};
   }
-  context.out.log(LogLevel::info, "node {} at {} asks to join", joiner.id.value, joiner.address);
   ChangeRequested change{{}, members.goal.value_or(Membership{members.voters, members.learners}), at};
   change.goal.voters.push_back(joiner);
+  const std::optional<std::error_code> verdict = judge(change.goal.voters.size());
+  if (!verdict || *verdict) return {{}, verdict ? verdict->message() : ""};
+  context.out.log(LogLevel::info, "node {} at {} asks to join", joiner.id.value, joiner.address);
   context.out.events.emplace_back(std::move(change));
   return {};
 }
@@ -64,9 +67,10 @@ void Joining::on_time(const Context& context) {
   context.out.send(rpc::request_to(contact_->id, {}, rpc::JoinWanted{options.join->own_address}));
 }
 
-void Joining::on_rpc(const Context& context, const rpc::Rpc& rpc, const Configuration& in_use) {
+void Joining::on_rpc(const Context& context, const rpc::Rpc& rpc, const Configuration& in_use,
+                     const JudgeGrowth& judge) {
   if (const auto* wanted = std::get_if<rpc::JoinWanted>(&rpc.body)) {
-    return context.reply(rpc.route, admit(context, {rpc.route.from, wanted->address}, in_use));
+    return context.reply(rpc.route, admit(context, {rpc.route.from, wanted->address}, in_use, judge));
   }
   const auto* const answer = std::get_if<rpc::JoinReply>(&rpc.body);
   if (answer == nullptr || !contact_ || contact_->id != rpc.route.from) return;

@@ -3,6 +3,7 @@
 
 #include "protocol/context.hpp"
 
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -14,8 +15,11 @@ class Joining {
  public:
   Joining(const NodeOptions& options, const CoreStatus& status);
 
+  /// See Profiles::judge_growth().
+  using JudgeGrowth = std::function<std::optional<std::error_code>(std::size_t voters)>;
+
   /// `in_use` has the addresses at which this node reaches the members.
-  void on_rpc(const Context& context, const rpc::Rpc& rpc, const Configuration& in_use);
+  void on_rpc(const Context& context, const rpc::Rpc& rpc, const Configuration& in_use, const JudgeGrowth& judge);
   void on_time(const Context& context);
   [[nodiscard]] TimePoint next_deadline() const { return contact_ ? next_at_ : kNever; }
   [[nodiscard]] bool is_idle() const { return !contact_; }

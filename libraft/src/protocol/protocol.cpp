@@ -62,7 +62,7 @@ Protocol::Protocol(const NodeOptions& options, const CoreStart& start, Setup set
       status_(core_.status()),
       awaits_voters_(core::awaits_voters(core_)),
       forwarding_(setup.origin, setup.name),
-      profiles_(self_.node, {setup.shares_log, setup.rpc_bytes_max, setup.replace_after}),
+      profiles_(self_.node, {setup.shares_log, setup.rpc_bytes_max, setup.replace_after, setup.first_voters}),
       restore_check_(options, start, setup.judging == Judging::all && setup.metadata.starts.size() <= 1),
       handshake_(options.core, start, std::move(setup.metadata), setup.judging),
       joining_(options, status_),
@@ -87,7 +87,10 @@ const Event* Protocol::step(TimePoint now, Input& input, Effects& effects, Outpu
                  [&](StateRestored& restored) { forwarding_.take(context, restored); },
                  [&](PeerLost& lost) { addresses_.take(context, lost); },
                  [&](AddressGiven& given) { addresses_.take(context, given); },
-                 [&](ChangeWanted& change) { addresses_.take(context, std::move(change)); },
+                 [&](ChangeWanted& change) {
+                   changes_.push_back(std::move(change));
+                   judge_changes(context);
+                 },
                  [&](VerifyWanted& request) { comparison_.take(context, request); },
                  [&](CheckpointTaken& taken) { comparison_.take(context, std::move(taken)); },
                  [&](PlainSnapshotSaved& saved) { handshake_.set_plain_snapshot(context, saved.digest); },
@@ -178,7 +181,8 @@ void Protocol::on_rpc(const Context& context, const rpc::Rpc& rpc) {
     return context.reply(rpc.route, rpc::JoinReply{{}, "the node that it asks has moved, or is a copy"});
   RepairSource::on_rpc(context, rpc);
   forwarding_.on_rpc(context, rpc);
-  joining_.on_rpc(context, rpc, addresses_.in_use());
+  joining_.on_rpc(context, rpc, addresses_.in_use(),
+                  [&](std::size_t voters) { return profiles_.judge_growth(context, voters); });
   // An answer through another member does not prove an address.
   if (rpc.route.exchange != kRelayedExchange || !is_one_of<rpc::ProbeReply>(rpc.body)) addresses_.on_rpc(context, rpc);
   comparison_.on_rpc(context, rpc);
@@ -199,8 +203,23 @@ void Protocol::on_tick(const Context& context) {
 
 void Protocol::on_flush(const Context& context) {
   forwarding_.flush(context);
+  judge_changes(context);
   if (awaits_voters_ && handshake_.have_all_answered(context)) {
     context.out.notices.emplace_back(core::VotersAnswered{});
+  }
+}
+
+void Protocol::judge_changes(const Context& context) {
+  for (ChangeWanted& change : std::exchange(changes_, {})) {
+    const auto verdict = profiles_.judge_growth(context, change.is_placed ? 0 : change.goal.voters.size());
+    if (!verdict && context.now < change.deadline) {
+      changes_.push_back(std::move(change));
+    } else if (const std::error_code error = verdict.value_or(errc::timeout)) {
+      context.out.actions.emplace_back(ChangeJudged{change.number, error});
+    } else {
+      addresses_.take(context, std::move(change));
+      revise();
+    }
   }
 }
 
@@ -228,7 +247,7 @@ void Protocol::prefetch_members() const {
 /// Returns true if no machine waits for a peer or for the timers of the core.
 bool Protocol::is_idle() const {
   return forwarding_.is_idle() && handshake_.is_idle() && joining_.is_idle() && addresses_.is_idle() &&
-         comparison_.is_idle() && restore_check_.asked().empty();
+         comparison_.is_idle() && restore_check_.asked().empty() && changes_.empty();
 }
 
 void Protocol::follow_members() {

@@ -40,6 +40,7 @@ class LIBRAFT_EXPORT Protocol {
     bool shares_log = false;                     ///< see core::Policy
     std::optional<Duration> replace_after = {};  ///< see Surroundings
     base::Limits limits = {};
+    std::size_t first_voters = 0;  ///< see Surroundings
   };
 
   /// `options` outlive the protocol and its copies.
@@ -52,7 +53,7 @@ class LIBRAFT_EXPORT Protocol {
   /// Chooses the ways of the messages that leave now; see Relay::on_sending().
   void route(TimePoint now, std::vector<Message>& messages);
   /// Returns false if a Flush would do nothing.
-  [[nodiscard]] bool wants_flush() const { return !forwarding_.is_idle() || awaits_voters_; }
+  [[nodiscard]] bool wants_flush() const { return !forwarding_.is_idle() || awaits_voters_ || !changes_.empty(); }
   /// Returns when to pass the next Tick.
   [[nodiscard]] TimePoint next_deadline() const;
 
@@ -63,6 +64,10 @@ class LIBRAFT_EXPORT Protocol {
   [[nodiscard]] const CoreStatus& status_before() const { return status_before_; }
   /// Returns the nodes that the transport must reach, with their addresses.
   [[nodiscard]] Configuration peers() const;
+  /// See Handshake::missing_first_voters().
+  [[nodiscard]] std::vector<NodeId> missing_first_voters() const {
+    return handshake_.missing_first_voters(status_, core_.configuration().value, self_.node);
+  }
   [[nodiscard]] const Addresses& addresses() const { return addresses_; }
   [[nodiscard]] const Comparison& comparison() const { return comparison_; }
   [[nodiscard]] const Forwarding& forwarding() const { return forwarding_; }
@@ -82,6 +87,7 @@ class LIBRAFT_EXPORT Protocol {
   void on_rpc(const Context& context, const rpc::Rpc& rpc);
   void on_tick(const Context& context);
   void on_flush(const Context& context);
+  void judge_changes(const Context& context);
   void follow_members();
   void revise();
   [[nodiscard]] bool is_idle() const;
@@ -95,6 +101,8 @@ class LIBRAFT_EXPORT Protocol {
   LogId members_at_;    // of the configuration that `addresses_` has
   std::uint64_t revision_ = 0;
   TimePoint side_deadline_ = kNever;  // of the machines that `revision_` covers
+
+  std::vector<ChangeWanted> changes_;  // wait for Profiles::judge_growth()
 
   VersionCheck version_check_;
   Relay relay_;

@@ -62,14 +62,30 @@ class Cluster:
         return node
 
     def grow(self, size: int) -> list[Node]:
-        """Adds voters with KV_JOIN and the settings of the first node, until there are `size`. Returns all nodes."""
+        """Adds voters with KV_JOIN and the settings of the first node, until there are `size`. Returns all nodes.
+
+        If the first voters become a minority, they run with KV_CLUSTER_STATE=existing until their next start.
+        """
         first = self.nodes[0]
+        if size > 2 * len(self.nodes):
+            self.restart_as_existing(self.nodes)
         while len(self.nodes) < size:
             node = self.add(env=first.env)
             node.join_through(first)
             node.start()
         self.wait_healthy()
         return self.nodes
+
+    def restart_as_existing(self, nodes: Sequence[Node]) -> None:
+        """Restarts the nodes with KV_CLUSTER_STATE=existing, for this one start."""
+        for node in nodes:
+            self.wait_converged()
+            node.stop()
+            settings = node.env
+            node.env = settings | {"KV_CLUSTER_STATE": "existing"}
+            node.start()
+            node.env = settings
+        self.leader()
 
     def start_nodes(self, nodes: Sequence[Node]) -> Node:
         """Starts the nodes together, and returns the leader that they agree on."""

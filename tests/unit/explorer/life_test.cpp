@@ -43,14 +43,13 @@ struct LivingHost {
 std::vector<Meeting> meetings_of(Incarnation own, bool has_entries) {
   std::vector<Meeting> all;
   for (const Incarnation other : {kParent, child(), kStranger}) {
-    for (unsigned bits = 0; other != own && bits < 3u << 7; ++bits) {
+    for (unsigned bits = 0; other != own && bits < 3u << 6; ++bits) {
       const auto bit = [bits](unsigned place) { return (bits >> place & 1) != 0; };
       Meeting& meeting = all.emplace_back(Meeting{{2}, {own, {}}, {other, {}}});
       meeting.own.standing = {{}, bit(0), !has_entries, bit(1), {}, kOwnDisk};
-      meeting.other.standing = {{}, bit(2), bit(3), bit(4), {bits >> 7}, {9}};
+      meeting.other.standing = {{}, bit(2), bit(3), bit(4), {bits >> 6}, {9}};
       meeting.is_bootstrapped = has_entries && own != child();
       meeting.is_request = bit(5);
-      meeting.is_awaited = bit(6);
     }
   }
   return all;
@@ -125,7 +124,7 @@ class LifeSearch {
     const host_rpc::Standing& other = meeting.other.standing;
     const bool is_proof = base::supersedes(meeting.other.founder, host.history);
     const bool knows_earlier_disk = other.is_live && other.recorded != Incarnation{} && other.recorded != kOwnDisk;
-    const bool is_sign = !other.is_empty && (meeting.is_request ? knows_earlier_disk : meeting.is_awaited);
+    const bool is_sign = !other.is_empty && meeting.is_request && knows_earlier_disk;
     const Reaction reaction = host.life.on_meeting(meeting);
     if (reaction == Reaction::follow) host.may_leave = host.may_leave || is_proof;
     if (reaction == Reaction::stop) host.has_seen_sign = is_sign && meeting.is_bootstrapped;

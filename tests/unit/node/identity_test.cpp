@@ -5,13 +5,13 @@
 namespace libraft::test {
 namespace {
 
-/// Node 1 begins alone and commits "old". Nodes 2 and 3 join it.
+/// Node 1 begins alone and commits "old". An operator forces the growth to three, as releases before 0.14.0 allowed it.
 void grow_from_one(NodeWorld& world) {
   world.create_and_start_all();
   world.elect().propose("old");
   world.start_newcomer(2);
   world.start_newcomer(3);
-  const auto changed = world[1].change({1, 2, 3});
+  const auto changed = world[1].change({1, 2, 3}, {.allow_silent_majority = true});
   REQUIRE(world.run_until([&] { return changed->is_done(); }));
   world.pass(1s);
 }
@@ -100,7 +100,7 @@ TEST_CASE("a second cluster dissolves if its uncommitted first entry has the sam
   const LogId first{{1}, founder.status().term};
   founder.propose("old");
   for (std::uint64_t id = 3; id <= 5; ++id) world.start_newcomer(id);
-  const auto changed = founder.change({1, 2, 3, 4, 5});
+  const auto changed = founder.change({1, 2, 3, 4, 5}, {.allow_silent_majority = true});
   REQUIRE(world.run_until([&] { return changed->is_done(); }));
   world.pass(1s);
   for (std::uint64_t id = 1; id <= 2; ++id) {
@@ -162,6 +162,7 @@ TEST_CASE("a cluster that has shrunk to its founder does not give way to the wip
     wiped = &world[id];
     wiped->crash();
     wiped->lose_disk();
+    std::erase_if(wiped->options.bootstrap->voters, [&](const Peer& voter) { return voter.id == founder.id; });
   }
   for (std::uint64_t id = 1; id <= 3; ++id) {
     if (id != founder.id.value) world.create_and_start(world[id]);
@@ -195,12 +196,17 @@ TEST_CASE("a new node that has begun alone and the cluster that waits for it nam
   CHECK(leader.leads());
 }
 
-TEST_CASE("a follower asks an awaited voter for its handshake, also after that stranger has declined another RPC") {
+TEST_CASE("a follower asks a stranger for its handshake, also after that one has declined another RPC") {
   NodeWorld world(3);
+  world.create_and_start_all();
+  world.elect();
+  world.pass(1s);
   Member& stranger = world[3];
+  stranger.crash();
+  stranger.lose_disk();
   stranger.options.bootstrap = Configuration{{{stranger.id, {}}}, {}, {}};
   world.network.disconnect(stranger.id);
-  world.create_and_start_all();
+  world.create_and_start(stranger);
   REQUIRE(world.run_until([&] { return stranger.leads() && (world[1].leads() || world[2].leads()); }));
   Member& leader = world[world[1].leads() ? 1 : 2];
   Member& follower = world[3 - leader.id.value];
@@ -208,6 +214,9 @@ TEST_CASE("a follower asks an awaited voter for its handshake, also after that s
   leader.propose("kept");
   REQUIRE(world.run_until([&] { return !follower.machine->commands.empty() && !stranger.machine->commands.empty(); }));
   leader.crash();
+  follower.crash();
+  world.create_and_start(follower);
+  world.run();
 
   Transport* transport = nullptr;
   stranger.wrap_transport = [&transport](std::unique_ptr<Transport> made) {
@@ -226,26 +235,7 @@ TEST_CASE("a follower asks an awaited voter for its handshake, also after that s
   route.to = follower.id;
   transport->send(declined);
 
-  CHECK(world.run_until([&] { return follower.status().failure.has_value(); }, 30s));
-}
-
-TEST_CASE("a reachable member vetoes a founding, even if it sends nothing by itself") {
-  NodeWorld world(3);
-  world.create_and_start_all();
-  world.elect().propose("old");
-  world.pass(1s);
-  for (std::uint64_t id = 1; id <= 3; ++id) world[id].crash();
-  world[1].lose_disk();
-  world[2].lose_disk();
-  // The survivor does not campaign, and its answer to a real pre-vote would come after that of the other empty node.
-  world.network.drop_if([](const Message& message) {
-    const auto* answer = std::get_if<PreVoteReply>(&message.body);
-    return message.route.from == NodeId{3} && (answer == nullptr || answer->proposed != Term{});
-  });
-  world.create_and_start_all();
-  world.pass(20s);
-  CHECK(world.leader() == nullptr);
-  CHECK(mentions(world[1].status().abstention, "exists already"));
+  CHECK(world.run_until([&] { return follower.status().stranger == stranger.id; }, 30s));
 }
 
 TEST_CASE("an old copy is recognized by a member that has seen a later start") {

@@ -75,9 +75,10 @@ class Explanation {
 
   void describe_abstention() {
     if (status_.abstention.empty()) return;
-    say("{} abstains: {}.", self(), status_.abstention);
+    say("{} abstains: {}.", self(), labels_.with_names(status_.abstention, status_.configuration.voters));
     if (status_.leader) return say("This ends when the leader has brought {} up to date.", self());
     say("Start the members that are down, and keep the data of all nodes.");
+    if (status_.log_last == LogId{}) say("If {} had data before, check that its volume is mounted.", self());
     say("If the members can never elect a leader, restore a backup, or recover the cluster from the newest log.");
   }
 

@@ -20,6 +20,17 @@ std::string Labels::in_words(NodeId id) const {
   return names_ != nullptr ? names_->display_name(id) : "node " + std::to_string(id.value);
 }
 
+std::string Labels::with_names(std::string sentence, std::span<const Peer> members) const {
+  for (const Peer& member : members) {
+    const std::string numbered = "node " + std::to_string(member.id.value);
+    for (std::size_t at = sentence.find(numbered); at != std::string::npos; at = sentence.find(numbered, at + 1)) {
+      const char next = sentence[at + numbered.size()];
+      if (next < '0' || next > '9') sentence.replace(at, numbered.size(), in_words(member.id));
+    }
+  }
+  return sentence;
+}
+
 std::optional<NodeId> Labels::id(std::string_view text, std::span<const NodeId> members) const {
   NodeId number;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number.value);

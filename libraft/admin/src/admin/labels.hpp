@@ -1,6 +1,7 @@
 // Labels: the names of the nodes in the pages.
 #pragma once
 
+#include <libraft/configuration.hpp>
 #include <libraft/http/node_names.hpp>
 #include <libraft/types.hpp>
 
@@ -23,6 +24,8 @@ class Labels {
   [[nodiscard]] std::string protocol_name(NodeId id) const;
   /// The text for a sentence: "n1" or "node 1".
   [[nodiscard]] std::string in_words(NodeId id) const;
+  /// Replaces each "node 1" in a sentence of the library by in_words(), for these members.
+  [[nodiscard]] std::string with_names(std::string sentence, std::span<const Peer> members) const;
   /// Also accepts names that the node does not know yet, and hashes them. But if the id of no member is the hash of its
   /// name, digits are a number. Returns nullopt if the text can be no node.
   [[nodiscard]] std::optional<NodeId> id(std::string_view text, std::span<const NodeId> members) const;

@@ -157,6 +157,11 @@ HttpReply MemberChanges::replacement_pending(const Status& status) const {
 HttpReply MemberChanges::refusal(std::error_code error) const {
   if (error == errc::cancelled) return error_reply(409, "cancelled", "Another request has cancelled this change.");
   if (error == errc::not_leader) return json_reply(409, not_leader_json(node_.status(), labels_, options_.url_of));
+  if (error == errc::unsafe_growth) {
+    return error_reply(
+        409, "unsafe_growth",
+        fmt::format("Nothing has changed: {}. A kvserver needs KV_CLUSTER_STATE=existing.", error.message()));
+  }
   if (error == errc::invalid_argument) {
     return error_reply(400, "bad_member", "The node is not a voter, or the new list of members is too long.");
   }

@@ -196,7 +196,8 @@ std::string status_json(const Status& status, const Metrics& metrics, const Labe
   if (status.failure) out.bytes("failure", status.failure->reason);
   if (!status.repair.empty()) out.bytes("repair", status.repair);
   if (!status.address_mismatch.empty()) out.bytes("addressMismatch", status.address_mismatch);
-  if (!status.abstention.empty()) out.bytes("abstention", status.abstention);
+  if (!status.abstention.empty())
+    out.bytes("abstention", labels.with_names(status.abstention, status.configuration.voters));
   if (!status.awaited_voters.empty()) {
     out.key("awaitedVoters").begin_array();
     for (const NodeId voter : status.awaited_voters) out.begin_object().member("id", labels.text(voter)).end_object();

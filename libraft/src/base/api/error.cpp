@@ -40,6 +40,9 @@ const char* text_of(errc code) {
       return "the members of the cluster have changed in the meantime";
     case errc::no_majority:
       return "the new members have no majority that answers, is not impaired, and needs no relay that leaves";
+    case errc::unsafe_growth:
+      return "after this growth, the first voters could bootstrap a second cluster if they lost their disks. Restart "
+             "them with NodeOptions::cluster_exists first";
     case errc::no_leader:
       return "there is no leader";
     case errc::cluster_too_old:

@@ -4,6 +4,7 @@
 #include "base/peer_address.hpp"
 #include "host/cluster/newcomer.hpp"
 #include "host/cluster/survey.hpp"
+#include "host/group_options.hpp"
 #include "host/host_summary.hpp"
 #include "placement/verdict.hpp"
 
@@ -179,7 +180,7 @@ Task<Expected<>> HostCluster::add(Peer host, Duration timeout) {
   }
   Expected<> done;
   if (reached) done = co_await refuse_stranger(*this, host, deadline);
-  placement::Operation addition = placement::Add{std::move(host), reached.has_value()};
+  placement::Operation addition = placement::Add{std::move(host), reached.has_value(), first_hosts_of(local_.setup)};
   if (done) done = co_await run(std::move(addition), time_left(deadline, local_.process.now()));
   if (!done && done.error().error == errc::timeout && !reached && !reached.error().reason.empty())
     done.error().reason += ". The first connection to it has failed: " + reached.error().reason;

@@ -3,6 +3,7 @@
 #include "base/peer_address.hpp"
 #include "base/printable.hpp"
 #include "core/members.hpp"
+#include "host/group_options.hpp"
 #include "placement/verdict.hpp"
 #include "protocol/addresses.hpp"
 #include "protocol/metadata.hpp"
@@ -174,7 +175,8 @@ Task<Expected<>> PlacementHost::start_node(Process::Parts parts, Incarnation fou
   node->set_provenance({.founder = founder,
                         .judging = protocol::Judging::none,
                         .replace_after = local_.setup.replace_after,
-                        .state_machine_floor = placement::kPlacementVersion});
+                        .state_machine_floor = placement::kPlacementVersion,
+                        .first_voters = first_hosts_of(local_.setup)});
   node->follow_placement({});
   node->detach_start_without_space();  // a stop of the host needs the claim
   const task::Future<std::error_code> started;

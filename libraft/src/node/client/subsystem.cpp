@@ -64,7 +64,7 @@ void ClientSubsystem::take_change(ChangeRequest request) {
     request.only_after = at;  // after another step of the change, this goal could remove a new voter
   }
   if (request.allow_silent_majority) return requests_.take(Request(std::move(request)));
-  node_.events.post(protocol::ChangeWanted{++last_number_, request.goal, request.deadline});
+  node_.events.post(protocol::ChangeWanted{++last_number_, request.goal, request.deadline, node_.is_placed_group()});
   changes_.emplace(last_number_, std::move(request));
 }
 

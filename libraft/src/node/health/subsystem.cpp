@@ -74,6 +74,7 @@ void HealthSubsystem::on_time(TimePoint now) {
   watch_options(now, followers);
   peers_.on_time(core::awake_time(node_.core, now), node_.status, node_.protocol.addresses().in_use());
   report_lost_peers(now);
+  watch_bootstrap(now);
   if (now >= stranger_until_) stranger_.reset();
   maintenance_.on_time(now);
   update_health();
@@ -183,6 +184,15 @@ void HealthSubsystem::watch_options(TimePoint now, const std::vector<PeerProgres
   options_.update(now, node_.protocol.profiles().differences(node_.options, followers));
 }
 
+void HealthSubsystem::watch_bootstrap(TimePoint now) {
+  if (node_.status.log_last != LogId{} || now - begun_ < kSilentElectionTimeouts * node_.options.core.election_timeout)
+    return;
+  std::vector<NodeId> missing = node_.protocol.missing_first_voters();
+  if (missing.empty() || missing == missing_) return;
+  missing_ = std::move(missing);
+  node_.reporter.log(LogLevel::warning, "{}", bootstrap_wait(missing_));
+}
+
 void HealthSubsystem::report_lost_peers(TimePoint now) {
   for (const NodeId id : peers_.take_lost(core::awake_time(node_.core, now))) {
     node_.events.post(protocol::PeerLost{id, node_.reporter.is_placed()});
@@ -201,7 +211,7 @@ void HealthSubsystem::watch_members() {
   if (std::exchange(members_at_, members.at) == members.at) return;
   node_.reporter.on_members(members);
   const bool was_safe = founding_risk_.empty();
-  founding_risk_ = node_.reporter.is_placed() ? "" : founding_risk_of(node_.options, members.value);
+  founding_risk_ = node_.is_placed_group() ? "" : founding_risk_of(node_.first_voters, members.value);
   if (was_safe && !founding_risk_.empty()) node_.reporter.log(LogLevel::warning, "{}", founding_risk_);
   const Identity& self = node_.protocol.self();
   const bool was_replacing = std::exchange(is_replacing_, is_replacing(members.value, self));

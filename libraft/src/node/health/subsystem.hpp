@@ -49,6 +49,7 @@ class HealthSubsystem : public Subsystem {
   void watch_peers(const Step& step);
   void report_lost_peers(TimePoint now);
   void watch_members();
+  void watch_bootstrap(TimePoint now);
   void on_stranger(const protocol::StrangerMet& met);
   void watch_options(TimePoint now, const std::vector<PeerProgress>& followers);
   void on_measured(std::optional<std::uint64_t> free_bytes);
@@ -68,6 +69,8 @@ class HealthSubsystem : public Subsystem {
   OptionWatch options_;
   std::optional<LogId> members_at_;  // the entry with the members that were reported last
   std::string founding_risk_;
+  TimePoint begun_ = node_.runtime.now();
+  std::vector<NodeId> missing_;  // the first voters that were reported last
   std::optional<NodeId> stranger_;
   TimePoint stranger_until_;   // it counts as gone afterwards
   bool is_replacing_ = false;  // see is_replacing()

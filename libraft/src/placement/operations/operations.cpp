@@ -3,9 +3,11 @@
 #include "base/peer_address.hpp"
 #include "base/printable.hpp"
 #include "base/to_size.hpp"
+#include "core/members.hpp"
 #include "placement/group_list.hpp"
 #include "placement/map/room.hpp"
 #include "placement/operations/obstacles.hpp"
+#include "placement/planner/planner.hpp"
 
 #include <libraft/error.hpp>
 
@@ -136,6 +138,15 @@ class Advance {
     if (host != nullptr && host->state == HostEntry::State::removed) {
       return refuse("host {} was removed, and an id is never used again. Give the host a new id and an empty folder",
                     id.value);
+    }
+    const auto active = std::ranges::count_if(map_.hosts, [&](const auto& each) { return map_.is_active(each.first); });
+    const std::size_t voters = std::min(static_cast<std::size_t>(active) + 1, kPlacementVotersMax);
+    // One host early, because the next call could go to a host that does not know the setup of the first ones.
+    if (host == nullptr && core::outgrows(voters + 1, add.first_hosts)) {
+      return refuse(
+          "with host {}, the first hosts could bootstrap a second cluster if they lost their disks. Restart each of "
+          "them with `cluster_exists` first",
+          id.value);
     }
     // If the new id answers there, the old host has left its address.
     const bool owns_address = add.has_answered || (host != nullptr && host->address == address);

@@ -33,7 +33,8 @@ struct Move {
 };
 struct Add {
   Peer host;
-  bool has_answered = false;  ///< at its address, with its id
+  bool has_answered = false;    ///< at its address, with its id
+  std::size_t first_hosts = 0;  ///< in the setup of the host that asks; zero with `cluster_exists`
 };
 struct Remove {
   NodeId host;

@@ -3,6 +3,7 @@
 #include "codec/rpc_codec.hpp"
 #include "core/members.hpp"
 #include "core/queries.hpp"
+#include "core/quorum.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -195,6 +196,30 @@ std::optional<WallTime> Profiles::stamp(const NodeOptions& options, const Config
                                         const Clocks& clocks) const {
   const std::optional<WallTime> time = clock_.time(members, clocks, delay_max(options));
   return time ? std::optional(std::max(*time, clocks.commands)) : std::nullopt;
+}
+
+std::optional<std::error_code> Profiles::judge_growth(const Context& context, std::size_t voters) {
+  if (!context.leads() || voters <= context.members().voters.size()) return std::error_code();
+  NodeId risk = core::outgrows(voters, around_.first_voters) ? context.self.node : NodeId{};
+  for (const PeerProgress& follower : context.core.progress()) {
+    Link* const link = follower.is_active ? find(follower.id) : nullptr;
+    if (link != nullptr && !link->has_answered) link->ask_at = TimePoint::min();
+    if (link != nullptr && link->has_answered && core::outgrows(voters, first_voters_in(link->options)))
+      risk = follower.id;
+  }
+  if (risk != NodeId{}) {
+    if (std::exchange(reported_risk_, risk) == risk) return errc::unsafe_growth;
+    context.out.log(LogLevel::warning,
+                    "the cluster does not grow to {} voters, because node {} could then bootstrap a second one after a "
+                    "loss of disks. Restart each first voter with NodeOptions::cluster_exists",
+                    voters, risk.value);
+    return errc::unsafe_growth;
+  }
+  const auto is_known = [&](const Peer& voter) {
+    const Link* const link = find(voter.id);
+    return voter.id == context.self.node || (link != nullptr && link->has_answered) ? 1 : 0;
+  };
+  return core::quorum_value(context.members(), 0, is_known) != 0 ? std::optional(std::error_code()) : std::nullopt;
 }
 
 std::vector<OptionDifference> Profiles::differences(const NodeOptions& options,

@@ -32,6 +32,9 @@ class Profiles {
   /// Returns the stamp for commands that this leader appends now, or nullopt if they must wait for answers.
   [[nodiscard]] std::optional<WallTime> stamp(const NodeOptions& options, const Configuration& members,
                                               const Clocks& clocks) const;
+  /// Returns `errc::unsafe_growth` if so many voters would outgrow the first voters in the options of a member, or
+  /// nullopt until a quorum has told its options. Each quorum has a first voter, unless they are a minority.
+  [[nodiscard]] std::optional<std::error_code> judge_growth(const Context& context, std::size_t voters);
   /// See Status::clock_error.
   [[nodiscard]] std::chrono::seconds clock_error() const { return clock_error_; }
   /// See Status::option_differences.
@@ -69,6 +72,7 @@ class Profiles {
   Term term_;                   // zero unless this node leads
   std::chrono::seconds clock_error_{};
   LogId members_at_;
+  NodeId reported_risk_;   // see judge_growth()
   TimePoint judges_from_;  // until then, a missing reading may be on its way, and would clear a right clock
   std::vector<Link> links_;
   MajorityClock clock_;

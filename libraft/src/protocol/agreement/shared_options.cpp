@@ -1,5 +1,7 @@
 #include "protocol/agreement/shared_options.hpp"
 
+#include "core/members.hpp"
+
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -46,11 +48,11 @@ struct Settings {
 struct SharedOption {
   std::string_view name;
   std::uint64_t (*value_in)(Settings);
-  std::string (*in_words)(std::uint64_t);
+  std::string (*in_words)(std::uint64_t);  ///< null if the values may differ
 };
 
 /// The position of an option is its position on the wire. So a new one goes to the end.
-constexpr std::array<SharedOption, 11> kSharedOptions{{
+constexpr std::array<SharedOption, 12> kSharedOptions{{
     {"stamps_commands", [](Settings all) -> std::uint64_t { return all.node.stamps_commands ? 1 : 0; }, as_flag},
     {"pre_vote", [](Settings all) -> std::uint64_t { return all.node.core.pre_vote ? 1 : 0; }, as_flag},
     {"check_quorum", [](Settings all) -> std::uint64_t { return all.node.core.check_quorum ? 1 : 0; }, as_flag},
@@ -67,9 +69,21 @@ constexpr std::array<SharedOption, 11> kSharedOptions{{
     {"message_bytes_max", [](Settings all) -> std::uint64_t { return all.around.message_bytes_max; }, as_number},
     {"replace_after", [](Settings all) { return in_ms(all.around.replace_after.value_or(Duration::zero())); },
      as_delay},
+    {"bootstrap", [](Settings all) -> std::uint64_t { return all.around.first_voters; }, nullptr},
 }};
+constexpr std::size_t kFirstVotersAt = 11;
+static_assert(kSharedOptions.at(kFirstVotersAt).name == "bootstrap");
 
 }  // namespace
+
+std::size_t first_voters_of(const NodeOptions& options) {
+  if (!options.bootstrap || options.cluster_exists) return 0;
+  return core::find(options.bootstrap->voters, options.id) != nullptr ? options.bootstrap->voters.size() : 0;
+}
+
+std::size_t first_voters_in(std::span<const std::uint64_t> values) {
+  return values.size() > kFirstVotersAt ? static_cast<std::uint16_t>(values[kFirstVotersAt]) : 0;
+}
 
 std::vector<std::uint64_t> shared_values(const NodeOptions& options, const Surroundings& around) {
   std::vector<std::uint64_t> values;
@@ -90,6 +104,7 @@ void add_differences(const PeerProgress& follower, std::span<const std::uint64_t
   }
   for (std::size_t at = 0; at < std::min(values.size(), kSharedOptions.size()); ++at) {
     const SharedOption& option = kSharedOptions.at(at);
+    if (option.in_words == nullptr) continue;
     compare(option.name, values[at], option.value_in({own, around}), option.in_words);
   }
 }

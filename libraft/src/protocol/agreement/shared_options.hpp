@@ -18,7 +18,13 @@ struct Surroundings {
   bool is_on_host = false;
   std::size_t message_bytes_max = 0;           ///< of the transport
   std::optional<Duration> replace_after = {};  ///< of the host; only in the placement group
+  std::size_t first_voters = 0;                ///< see first_voters_of(); it may differ between members
 };
+
+/// Returns the number of empty nodes that would bootstrap a cluster with these options, or zero if none would.
+[[nodiscard]] std::size_t first_voters_of(const NodeOptions& options);
+/// Returns Surroundings::first_voters from the values of a follower, or zero.
+[[nodiscard]] std::size_t first_voters_in(std::span<const std::uint64_t> values);
 
 /// Returns the values for rpc::Profile::options.
 [[nodiscard]] std::vector<std::uint64_t> shared_values(const NodeOptions& options, const Surroundings& around);

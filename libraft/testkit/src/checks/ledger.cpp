@@ -51,6 +51,8 @@ bool Ledger::can_decide(const std::set<NodeId>& nodes) const {
   const std::vector<const Configuration*> possible = history.possible_configurations();
   return std::all_of(possible.begin(), possible.end(), [&](const Configuration* members) {
     const auto helps = [&](const Peer& voter) { return nodes.contains(voter.id) && is_intact(voter); };
+    // The bootstrap needs all first voters.
+    if (history.committed() == LogIndex{} && !std::ranges::all_of(members->voters, helps)) return false;
     return is_quorum(*members, helps) && (!members->goal || can_reach(nodes, members->goal->voters));
   });
 }
@@ -65,7 +67,7 @@ bool Ledger::can_reach(const std::set<NodeId>& nodes, const std::vector<Peer>& v
   });
 }
 
-bool Ledger::can_lose_disk(NodeId node, const std::set<NodeId>& told) const {
+bool Ledger::can_lose_disk(NodeId node) const {
   const LogIndex committed = history.committed();
   if (committed == LogIndex{}) return false;
   const LogId last{committed, history.committed_at(committed).term};
@@ -81,10 +83,10 @@ bool Ledger::can_lose_disk(NodeId node, const std::set<NodeId>& told) const {
   // The new disk has no entries, and will vote for anybody who still counts it.
   const auto is_emptied = [&](NodeId id) { return id == node || disks.at(id).is_deleted; };
   const auto lacks_committed = [&](NodeId id) { return is_emptied(id) || !disks.at(id).log.covers(last); };
-  const auto can_win = [&](NodeId id, LogId end) {
-    if (end == LogId{} && told.contains(id)) return false;
+  // An empty log wins only with all votes, and a quorum keeps its entries.
+  const auto can_win = [&](LogId end) {
+    if (end == LogId{}) return false;
     return is_quorum(history.configuration_of(end).value, [&](const Peer& voter) {
-      if (end == LogId{} && told.contains(voter.id)) return false;
       const bool is_empty = disks.contains(voter.id) && is_emptied(voter.id);
       const bool counts = is_empty ? voter.incarnation == Incarnation{} : is_intact(voter);
       return counts && lacks_committed(voter.id);
@@ -96,7 +98,7 @@ bool Ledger::can_lose_disk(NodeId node, const std::set<NodeId>& told) const {
     const auto& [id, disk] = candidate;
     if (!lacks_committed(id)) return false;
     const LogId end = is_emptied(id) ? LogId{} : disk.log.last();
-    return can_win(id, end) || (end == LogId{} && first != last && can_win(id, first));
+    return can_win(end) || (end == LogId{} && first != last && can_win(first));
   });
 }
 

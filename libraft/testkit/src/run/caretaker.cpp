@@ -94,7 +94,7 @@ void Caretaker::change_membership(NodeId at, Duration timeout, std::uint64_t dra
   options.timeout = timeout;
   if (random.chance(500000)) options.only_after = seen.configuration_at;
   // A cluster that insists on a majority without disks can never go on.
-  options.allow_silent_majority = !loses_disks_ && random.chance(200000);
+  options.allow_silent_majority = !loses_disks_ && random.chance(200000) && cluster_.may_grow_to(goal.voters.size());
   ask_for(goal, at, options);
   if (!random.chance(250000)) return;
   agenda_.in(random.log_between(std::chrono::microseconds(100), seconds(2)),
@@ -147,6 +147,7 @@ void Caretaker::end_change(std::uint64_t number, std::error_code error) {
   const Goal goal = found->second;
   goals_.erase(found);
   if (error == make_error_code(errc::invalid_argument)) broken("a valid change of members was refused as invalid");
+  if (error == errc::unsafe_growth && has_cluster && has_cluster()) cluster_.tell_first_voters();
   if (error) return;
   // The node publishes its members after this call.
   agenda_.in({}, [this, goal] {

@@ -61,6 +61,8 @@ class Caretaker {
   std::function<void(std::string)> on_wrong_cancellation;
   /// Returns whether the cluster survives a change to these members, although some disks are damaged.
   std::function<bool(const Membership&)> can_change_to;
+  /// Returns whether an entry is committed. Before that, NodeOptions::cluster_exists would be a lie.
+  std::function<bool()> has_cluster;
 
  private:
   struct Request {

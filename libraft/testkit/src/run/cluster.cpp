@@ -79,6 +79,8 @@ Cluster::Cluster(const Service& service, const Settings& settings, Cluster* firs
       can_salvage_(has_disks_ && is_salvageable(service.storage)),
       patience_(settings.simulation.core.torn_write_patience),
       accepts_losses_(settings.accepts_losses),
+      first_voters_(settings.simulation.first_voters != 0 ? settings.simulation.first_voters
+                                                          : settings.simulation.nodes),
       simulation_(has_disks_
                       ? Simulation(
                             options_of(settings), [this](NodeId id) { return make_machine(id); }, service.storage)
@@ -190,9 +192,15 @@ void Cluster::tell(NodeId id, bool cluster_exists) {
   if (cluster_exists) told_.insert(id);
 }
 
+bool Cluster::may_grow_to(std::size_t voters) const {
+  return voters <= 2 * first_voters_ ||
+         std::ranges::all_of(first_voters(), [this](NodeId id) { return started_told_.contains(id); });
+}
+
 void Cluster::start(NodeId id) {
   if (is_running(id)) return;
   ++lives_.at(id);
+  if (told_.contains(id)) started_told_.insert(id);
   simulation_.start(id);
 }
 

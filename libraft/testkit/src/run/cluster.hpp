@@ -15,6 +15,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -57,6 +58,15 @@ class Cluster {
   /// From its next start on, the node has NodeOptions::cluster_exists, or has it no longer.
   void tell(NodeId id, bool cluster_exists);
   [[nodiscard]] const std::set<NodeId>& told() const { return told_; }
+  [[nodiscard]] std::span<const NodeId> first_voters() const { return std::span(ids_).first(first_voters_); }
+  /// Takes the step that errc::unsafe_growth names, except for the restarts. The cluster must exist.
+  void tell_first_voters() { told_.insert(first_voters().begin(), first_voters().end()); }
+  /// Returns true for a first voter whose last start was before it was told.
+  [[nodiscard]] bool needs_restart(NodeId id) const {
+    return id.value <= first_voters_ && told_.contains(id) && !started_told_.contains(id);
+  }
+  /// Returns true if no leader refuses so many voters with errc::unsafe_growth.
+  [[nodiscard]] bool may_grow_to(std::size_t voters) const;
   /// From its next start on, the node has this NodeOptions::bootstrap.
   void give(NodeId id, Configuration bootstrap) { given_[id] = std::move(bootstrap); }
   /// From their next start on, all nodes have this CoreOptions::torn_write_patience.
@@ -101,7 +111,9 @@ class Cluster {
   Duration patience_;
   bool accepts_losses_;  // see Settings
   Waivers waivers_;
+  std::size_t first_voters_;
   std::set<NodeId> told_;
+  std::set<NodeId> started_told_;
   std::set<NodeId> slow_;
   TimePoint obstacle_stopped_at_;
   std::map<NodeId, Configuration> given_;

@@ -260,8 +260,11 @@ void Nemesis::strike_process(const FaultEvent& event, const Target& target, Node
   }
 }
 
-// Usually asks the leader. The others must refuse.
+// Usually asks the leader. The others must refuse. After a refused growth, the first voters restart one by one.
 void Nemesis::change_members(const FaultEvent& event, NodeId node) {
+  for (const NodeId id : cluster_.first_voters()) {
+    if (cluster_.needs_restart(id) && cluster_.is_running(id) && !is_stopping(id)) return stop_for(id, event.lasts);
+  }
   const NodeId leader = cluster_.simulation().leader();
   const bool is_mistaken = (event.draw >> 40) % 8 == 0;
   const NodeId at = is_mistaken || leader == NodeId{} ? node : leader;
@@ -519,7 +522,7 @@ void Nemesis::heal_all() {
   healed_at_ = std::max(healed_at_, agenda_.now() + seconds(1));
   cluster_.simulation().heal();
   for (const NodeId id : cluster_.ids()) {
-    if (releases_.upgrade(id)) cluster_.crash(id);
+    if (releases_.upgrade(id) || cluster_.needs_restart(id)) cluster_.crash(id);
     revive(id);
   }
 }

@@ -64,6 +64,7 @@ Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watc
     if (watcher_ != nullptr) watcher_->on_fault(note);
   };
   caretaker_.can_change_to = [this](const Membership& goal) { return limits_.can_change_to(goal); };
+  caretaker_.has_cluster = [this] { return checks_.ledger().history.committed() != LogIndex{}; };
   agenda_.is_over = [this] { return checks_.verdicts().has_violation(); };
   clients_.on_broken = [this](std::string sentence) { find("iX1", std::move(sentence)); };
   clients_.on_wrong_result = [this](std::string sentence) { find("iR4", std::move(sentence)); };

@@ -38,6 +38,7 @@ Specification::Specification(const CoreOptions& options, const CoreStart& start,
       loss_(start.recovered, members(), options_.torn_write_patience != Duration::max()),
       founder_(start.founder),
       cluster_exists_(start.cluster_exists || start.founder != Incarnation{}),
+      bootstraps_with_majority_(start.bootstraps_with_majority),
       disk_(start.recovered),
       commit_(begin.commit),
       handed_out_(begin.applied),
@@ -106,12 +107,16 @@ void Specification::campaign() {
   candidacy_.is_transfer = false;
 }
 
+bool Specification::elects(const auto& has_voted) const {
+  return is_quorum(members(), has_voted) && (!needs_all_votes() || std::ranges::all_of(members().voters, has_voted));
+}
+
 /// A candidate raises its term only when a quorum would vote for it (§9.6).
 void Specification::conclude_pre_vote(const CoreStep& step) {
   if (awaits_cluster()) return;
   const bool has_raised = step.after.role == Role::candidate && step.after.term == Term{term_.value + 1};
   const auto& votes = has_raised ? candidacy_.pre_votes.given : candidacy_.pre_votes.counted;
-  if (is_quorum(members(), [&](const Peer& voter) { return has_vote(votes, voter); })) campaign();
+  if (elects([&](const Peer& voter) { return has_vote(votes, voter); })) campaign();
 }
 
 /// A quorum of votes makes a leader (§3.4), which begins its term with an entry of its own (§6.4).
@@ -128,7 +133,7 @@ void Specification::conclude_election(const CoreStep& step) {
   const auto has_voted = [&](const Peer& voter) {
     return voter.id == self_.node ? has_own && is_whole && counts_for(voter, self()) : has_vote(votes, voter);
   };
-  if (!is_quorum(members(), has_voted)) return;
+  if (!elects(has_voted)) return;
   role_ = Role::leader;
   leader_ = self_.node;
   leadership_ = {};

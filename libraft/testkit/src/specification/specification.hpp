@@ -266,6 +266,9 @@ class Specification {
   [[nodiscard]] const Configuration& members() const { return members_.newest().value; }
   [[nodiscard]] NodeDisk self() const { return {self_.node, self_.incarnation}; }
   [[nodiscard]] const Configuration& committed_members() const { return members_.committed(commit_).value; }
+  /// A bootstrap needs all first voters.
+  [[nodiscard]] bool needs_all_votes() const { return !bootstraps_with_majority_ && log_.last().index == LogIndex{}; }
+  [[nodiscard]] bool elects(const auto& has_voted) const;
   [[nodiscard]] bool awaits_cluster() const { return cluster_exists_ && log_.last().index == LogIndex{}; }
   [[nodiscard]] bool is_leaving() const { return !has_voter(committed_members(), self()); }
   /// Returns true if the leader may hand over although nobody asked for it.
@@ -323,6 +326,7 @@ class Specification {
   SpecifiedLoss loss_;
   Incarnation founder_;  ///< known to be committed
   bool cluster_exists_;
+  bool bootstraps_with_majority_;
   SpecifiedDisk disk_;
   LogIndex commit_;
   bool is_commit_late_ = false;  ///< a new configuration is in force, and the leader has not counted again

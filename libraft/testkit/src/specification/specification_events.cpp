@@ -29,7 +29,7 @@ void Specification::take(const CoreStep& step, const TimeAdvanced&) {
   // A learner that a change makes a voter may be the only node that can win, although its vote does not count.
   const bool is_future_voter = members().goal && lists(members().goal->voters, self().node);
   if (!(may_campaign() || is_future_voter) || is_unfit || after.health.is_stopping) return;
-  if (!options_.pre_vote) {
+  if (!options_.pre_vote && !needs_all_votes()) {
     if (after.term != term_ && after.role == Role::candidate) campaign();
     return;
   }

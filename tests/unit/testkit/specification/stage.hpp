@@ -63,6 +63,7 @@ inline RecoveredState disk_with(Term term, std::initializer_list<std::uint64_t> 
 inline CoreStart start_of(const RecoveredState& disk) {
   CoreStart start;
   start.recovered = disk;
+  start.bootstraps_with_majority = true;  // most tests are about later elections
   if (disk.snapshot) start.applied = disk.snapshot->last.index;
   return start;
 }

@@ -7,15 +7,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <chrono>
 
 namespace libraft::testkit::placed {
-namespace {
-
-/// A paused host may act on what it has seen that long before.
-constexpr Duration kLateness = std::chrono::seconds(5);
-
-}  // namespace
 
 void Meetings::on_stepped(NodeId machine, const Core& core, Incarnation disk) {
   const CoreStatus status = core.status();
@@ -30,18 +23,13 @@ void Meetings::on_stepped(NodeId machine, const Core& core, Incarnation disk) {
             .since = stage_.now(),
             .configuration_at = {},
             .is_bootstrapped = !base::is_bumped(status.log_last.index),
-            .may_leave = host.may_leave,
-            .awaited = {}};
+            .may_leave = host.may_leave};
   }
   if (founder == Incarnation{}) return;
   host.disk = disk;
   const bool is_stored = status.durable != LogIndex{} && !core::state_of(core).snapshots.is_installing();
   host.is_committed = host.is_committed || (status.founder == founder && is_stored);
-  placement.holders.insert(addresses_.at(machine));
   if (status.leader) placement.led_at = stage_.now();
-  for (const Peer& voter : members.value.voters) {
-    if (voter.incarnation == Incarnation{}) host.awaited[voter.address] = stage_.now();
-  }
   if (std::exchange(host.configuration_at, members.at) == members.at) return;
   for (const auto* peers : {&members.value.voters, &members.value.outgoing_voters, &members.value.learners}) {
     for (const Peer& peer : *peers) placement.recorded.emplace(peer.address, peer.incarnation);
@@ -57,14 +45,10 @@ void Meetings::judge_leaving(NodeId machine, Host& host) {
 
 bool Meetings::shows_sign(const Placement& other, NodeId machine) const {
   const Host& host = hosts_.at(machine);
-  const auto has_other_data = [&](const auto& voter) {
-    return stage_.now() <= voter.second + kLateness && other.holders.contains(voter.first);
-  };
   const auto is_earlier_disk = [&](const auto& member) {
     return member.first == addresses_.at(machine) && member.second != Incarnation{} && member.second != host.disk;
   };
-  return std::any_of(host.awaited.begin(), host.awaited.end(), has_other_data) ||
-         (other.led_at >= host.since && std::any_of(other.recorded.begin(), other.recorded.end(), is_earlier_disk));
+  return other.led_at >= host.since && std::any_of(other.recorded.begin(), other.recorded.end(), is_earlier_disk);
 }
 
 void Meetings::on_stopped_serving(NodeId machine) {

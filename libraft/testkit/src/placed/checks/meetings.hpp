@@ -2,8 +2,7 @@
 // by what they tell each other.
 //
 //   iM15  a host leaves its placement only for a recovery of it, or if the operator tells it to. It stops serving only
-//         if a first member that never joined has had another placement, or if another placement with a leader has
-//         recorded an earlier disk of the host
+//         if another placement with a leader has recorded an earlier disk of the host
 #pragma once
 
 #include "placed/stage.hpp"
@@ -37,11 +36,9 @@ class Meetings {
     bool is_committed = false;
     bool is_bootstrapped = false;
     bool may_leave = false;
-    std::map<std::string, TimePoint> awaited;  ///< the addresses of voters that had not joined, and until when
   };
   struct Placement {
     TimePoint led_at = TimePoint::min();  ///< the last time at which some host knew a leader
-    std::set<std::string> holders;        ///< the addresses of the hosts that have had its log
     std::set<std::pair<std::string, Incarnation>> recorded;
   };
 

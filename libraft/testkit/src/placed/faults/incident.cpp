@@ -92,6 +92,9 @@ void Incident::end() {
 }
 
 bool Incident::begin() {
+  // The procedures are for a cluster that exists. Before that, `cluster_exists` would prevent its bootstrap.
+  const auto has_placement = [](const SimulatedHost& each) { return each.status({}).commit != LogIndex{}; };
+  if (kind != Kind::wiped_founder && std::ranges::none_of(fleet_.hosts, has_placement)) return false;
   if (victim_ == NodeId{}) victim_ = fleet_.any_host(random_).id();
   switch (kind) {
     case Kind::restore:

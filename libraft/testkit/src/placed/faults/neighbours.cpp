@@ -13,8 +13,8 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr GroupId kGroupOfNeighbours{1};
-/// Many greetings of the placement, also after a pause of a host.
-constexpr Duration kMeetingTime = 10s;
+/// Several elections of the placement.
+constexpr Duration kMeetingTime = 3s;
 
 }  // namespace
 
@@ -102,9 +102,9 @@ bool Neighbours::bootstrap_beside_cluster() {
   std::vector<Peer> members = own_members();
   members.back().address = fleet_.site.addresses.at(real.id());
   cut_off(real.id(), true);
-  found(2, members);
+  try_to_found(members);
   cut_off(real.id(), false);
-  if (has_placement()) expect_stop();
+  expect_no_bootstrap();
   return true;
 }
 
@@ -116,8 +116,7 @@ void Neighbours::bootstrap_beside_import(GroupId group) {
   const auto has_ended = std::make_shared<bool>();
   calls_.restore(survivor, group, [has_ended](const Expected<>& /*done*/) { *has_ended = true; });
   fleet_.run_until([&] { return *has_ended && survivor.status({}).commit != LogIndex{}; }, kPatience);
-  const Incarnation imported = survivor.placement();
-  fleet_.site.ledger.expect_other_cluster(imported);
+  fleet_.site.ledger.expect_other_cluster(survivor.placement());
   clients_.write(survivor, group);
   fleet_.run_for(1s);
   for (SimulatedHost& each : fleet_.neighbours) each.crash();
@@ -128,20 +127,23 @@ void Neighbours::bootstrap_beside_import(GroupId group) {
       fleet_.site.meetings.allow_leaving(fleet_.neighbours.at(i).id());
     }
   });
-  found(2, members);
+  try_to_found(members);
   start(survivor, members);
-  expect_stop();
-  for (std::size_t i = 0; i < 2 && !fleet_.stage.verdicts.has_violation(); ++i)
-    fleet_.neighbours.at(i).give_way(imported);
+  expect_no_bootstrap();
 }
 
-void Neighbours::expect_stop() {
-  const auto serves = [](const SimulatedHost& each) {
-    return each.cluster() != nullptr && !each.cluster()->placer().is_stopped();
-  };
-  const auto founders = fleet_.neighbours.begin();
-  if (!fleet_.run_until([&] { return std::none_of(founders, founders + 2, serves); }, kMeetingTime))
-    fleet_.stage.fail("iM16", "two hosts have bootstrapped beside a first member with data, and go on serving");
+void Neighbours::try_to_found(const std::vector<Peer>& members) {
+  for (std::size_t i = 0; i < 2; ++i) start(fleet_.neighbours.at(i), members);
+  if (hosting::HostCluster* const first = fleet_.neighbours.front().cluster())
+    first->placer().run(placement::Create{{kGroupOfNeighbours}, 2}, kMeetingTime, [](const Expected<>& /*done*/) {});
+  expect_no_bootstrap();
+}
+
+void Neighbours::expect_no_bootstrap() {
+  const auto leads = [](const SimulatedHost& each) { return each.status({}).role == Role::leader; };
+  const auto empty = fleet_.neighbours.begin();
+  if (fleet_.run_until([&] { return std::any_of(empty, empty + 2, leads); }, kMeetingTime))
+    fleet_.stage.fail("iM16", "two empty hosts have bootstrapped without their third first host");
 }
 
 void Neighbours::end() {

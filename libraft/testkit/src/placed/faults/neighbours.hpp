@@ -1,7 +1,7 @@
 // Neighbours: a second cluster with the same ids, whose addresses and machines the operator mixes up with the real
 // ones. Only the rules iM watch its hosts.
 //
-//   iM16  a cluster that was bootstrapped by mistake stops serving when it meets the real one
+//   iM16  empty hosts bootstrap no placement without a first host that has data
 #pragma once
 
 #include "placed/operator/operator.hpp"
@@ -28,10 +28,10 @@ class Neighbours {
   /// One of these machines starts instead of the host with its id. Returns false if the real cluster has not begun
   /// yet: it would rightly take the machine for a first member with data, and wait.
   [[nodiscard]] bool start_unwiped_machine();
-  /// Two of them start empty, list the real host 3 as the third, and bootstrap without it. Returns false if that host
+  /// Two of them start empty, list the real host 3 as the third, and try to bootstrap. Returns false if that host
   /// has no placement.
   [[nodiscard]] bool bootstrap_beside_cluster();
-  /// They begin from a backup of the real cluster. Two of them lose their disks and bootstrap again.
+  /// They begin from a backup of the real cluster. Two of them lose their disks and try to bootstrap.
   void bootstrap_beside_import(GroupId group);
   /// Undoes the mistake. The second cluster may go on.
   void end();
@@ -41,7 +41,9 @@ class Neighbours {
   void found(std::size_t count, const std::vector<Peer>& members);
   void start(SimulatedHost& host, const std::vector<Peer>& members);
   void cut_off(NodeId machine, bool is_cut);
-  void expect_stop();
+  /// Starts the first two with this list, and asks them for a group while the third is away.
+  void try_to_found(const std::vector<Peer>& members);
+  void expect_no_bootstrap();
   void switch_off();
   [[nodiscard]] std::vector<Peer> own_members() const;
 

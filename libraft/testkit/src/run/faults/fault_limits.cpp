@@ -187,16 +187,14 @@ bool FaultLimits::is_on_minority(LogId entry) const {
 
 // Whole disks.
 
-bool FaultLimits::can_lose_disk(NodeId id, bool is_told) const {
-  std::set<NodeId> told = cluster_.told();
-  if (is_told) told.insert(id);
+bool FaultLimits::can_lose_disk(NodeId id) const {
   // The disk may be a witness against the old copy.
-  if (has_old_copy() || !ledger_.can_lose_disk(id, told)) return false;
+  if (has_old_copy() || !ledger_.can_lose_disk(id)) return false;
   return sound_of(cluster_.ids()).size() == cluster_.ids().size() || can_do_without(id);
 }
 
 bool FaultLimits::can_swap_disk(NodeId id) const {
-  return shadow_of(id).harm == DiskShadow::Harm::none && !is_impaired(id) && can_lose_disk(id, false);
+  return shadow_of(id).harm == DiskShadow::Harm::none && !is_impaired(id) && can_lose_disk(id);
 }
 
 bool FaultLimits::can_change_to(const Membership& goal) const {
@@ -228,7 +226,7 @@ bool FaultLimits::can_restore(NodeId id, const Backup& backup) const {
     if (!memo || !shadow_of(other).log.covers(members.at) || is_impaired(other)) return false;
     if (std::none_of(memo->seen.begin(), memo->seen.end(), is_later)) return false;
   }
-  return can_lose_disk(id, false);
+  return can_lose_disk(id);
 }
 
 }  // namespace libraft::testkit

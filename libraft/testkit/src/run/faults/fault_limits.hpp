@@ -60,8 +60,7 @@ class FaultLimits final : public Watcher {
   /// Returns whether the storage promises it, and no fault has damaged or replaced the data since the node last found
   /// them intact.
   [[nodiscard]] bool must_survive_garbling(NodeId id) const;
-  /// `is_told`: the node will have NodeOptions::cluster_exists.
-  [[nodiscard]] bool can_lose_disk(NodeId id, bool is_told) const;
+  [[nodiscard]] bool can_lose_disk(NodeId id) const;
   [[nodiscard]] bool can_swap_disk(NodeId id) const;
   [[nodiscard]] bool can_change_to(const Membership& goal) const;
   /// Returns nullopt if the disk is damaged, or lacks the newest members.

@@ -35,8 +35,8 @@ bool MachineLimits::must_survive_garbling(NodeId id) const {
   return holds_for_all(id, [id](const Tenant& tenant) { return tenant.limits->must_survive_garbling(id); });
 }
 
-bool MachineLimits::can_lose_disk(NodeId id, bool is_told) const {
-  return holds_for_all(id, [=](const Tenant& tenant) { return tenant.limits->can_lose_disk(id, is_told); });
+bool MachineLimits::can_lose_disk(NodeId id) const {
+  return holds_for_all(id, [=](const Tenant& tenant) { return tenant.limits->can_lose_disk(id); });
 }
 
 std::optional<MachineLimits::Backups> MachineLimits::back_up(NodeId id) const {

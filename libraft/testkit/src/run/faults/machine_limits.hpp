@@ -37,7 +37,7 @@ class MachineLimits {
   [[nodiscard]] bool can_corrupt(NodeId id, std::span<const Corruption> corruptions) const;
   /// Returns whether a sector that a power failure garbles must cost no acknowledged data.
   [[nodiscard]] bool must_survive_garbling(NodeId id) const;
-  [[nodiscard]] bool can_lose_disk(NodeId id, bool is_told) const;
+  [[nodiscard]] bool can_lose_disk(NodeId id) const;
   /// Hosts swap no disks.
   [[nodiscard]] bool can_swap_disk(NodeId id) const { return first_.limits->can_swap_disk(id); }
   [[nodiscard]] std::optional<Backups> back_up(NodeId id) const;

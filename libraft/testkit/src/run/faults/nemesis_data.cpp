@@ -104,7 +104,7 @@ void Nemesis::strike_data(const FaultEvent& event, const Target& target, NodeId 
       });
     case Fault::deleted_folder:
       // A node that is still starting would just format the empty folder.
-      if (simulation.status(node).state != NodeState::running || !limits_.can_lose_disk(node, false)) return;
+      if (simulation.status(node).state != NodeState::running || !limits_.can_lose_disk(node)) return;
       count(event.fault);
       doom(node);
       simulation.delete_folder(node);
@@ -251,10 +251,9 @@ void Nemesis::lose_entries(NodeId id, Duration down) {
   if (cluster_.simulation().lose_entries(id)) count(Fault::lost_entries);
 }
 
-// Only an administrator who says that the cluster exists can replace the disks that could found it again.
 void Nemesis::lose_disk(NodeId id, const FaultEvent& event) {
-  const bool is_told = (event.draw >> 44) % 2 == 0;
-  if (!limits_.can_lose_disk(id, is_told)) return;
+  const bool is_told = (event.draw >> 44) % 4 == 0;
+  if (!limits_.can_lose_disk(id)) return;
   crash_for(id, event.lasts);
   if (!cluster_.simulation().replace_disk(id)) return;
   for (const Tenant& tenant : limits_.tenants_of(id)) {

@@ -73,7 +73,7 @@ void GuestGroup::tend(NodeId host, Replica& replica) {
   }
   if (is_removed_ && replica.data != Data::none) replica.data = Data::to_remove;
   if (replica.data == Data::to_discard) {
-    replica.data = limits_.can_lose_disk(host, true) ? Data::to_remove : Data::kept;
+    replica.data = limits_.can_lose_disk(host) ? Data::to_remove : Data::kept;
     if (replica.data == Data::to_remove) {
       cluster_.tell(host, true);
       forget_replica(cluster_.simulation(), host);

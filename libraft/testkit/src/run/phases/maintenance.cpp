@@ -267,7 +267,7 @@ void Maintenance::replace_disk_behind_relay() {
   const auto has_moved = [](const Peer& voter) { return voter.address != fmt::format("node-{}", voter.id.value); };
   const bool is_told = random_.chance(500000);
   if (std::any_of(committed().voters.begin(), committed().voters.end(), has_moved)) return;
-  if (!limits_.can_lose_disk(follower_, is_told)) return;
+  if (!limits_.can_lose_disk(follower_)) return;
   cluster_.crash(follower_);
   if (!simulation_.replace_disk(follower_)) return;
   host_.on_task({"operator.new_disk_behind_relay", follower_, {}, {}});

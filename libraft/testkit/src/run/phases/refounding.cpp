@@ -3,6 +3,8 @@
 #include <libraft/error.hpp>
 #include <libraft/status.hpp>
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <memory>
 
@@ -16,41 +18,47 @@ Refounding::Refounding(const Service& service, Cluster& cluster, const Ledger& l
       times_(times),
       election_timeout_(settings.simulation.core.election_timeout),
       random_(stream(settings.seed, Purpose::refounding)) {
-  const SimulationOptions& options = settings.simulation;
-  const std::size_t first = first_voters_ = options.first_voters == 0 ? options.nodes : options.first_voters;
-  std::vector<NodeId> left(cluster.ids().begin(), cluster.ids().begin() + static_cast<std::ptrdiff_t>(first));
-  while (victims_.size() <= first / 2 || (!left.empty() && random_.chance(100000))) {
+  choose_victims();
+  for (const NodeId id : cluster.ids()) {
+    if (ledger.is_member(id) && !std::ranges::contains(victims_, id)) survivors_.insert(id);
+  }
+}
+
+void Refounding::choose_victims() {
+  const std::vector<Peer>& voters = ledger_.history.committed_configuration().value.voters;
+  std::vector<NodeId> left(cluster_.first_voters().begin(), cluster_.first_voters().end());
+  const bool has_grown = std::ranges::any_of(voters, [&](const Peer& voter) { return voter.id.value > left.size(); });
+  std::size_t count = has_grown && random_.chance(750000) ? left.size() : left.size() / 2 + 1;
+  if (random_.chance(400000)) edit_ = random_.chance(300000) ? Edit::sets_cluster_exists : Edit::clears_cluster_exists;
+  if (voters.size() >= 3 && random_.chance(400000)) {
+    edit_ = Edit::lists_only_victims;
+    left.clear();
+    for (const Peer& voter : voters) left.push_back(voter.id);
+    count = 1 + random_.below((voters.size() - 1) / 2);
+  }
+  while (victims_.size() < count) {
     const auto at = left.begin() + static_cast<std::ptrdiff_t>(random_.below(left.size()));
     victims_.push_back(*at);
     left.erase(at);
-  }
-  for (const NodeId id : cluster.ids()) {
-    if (!ledger.is_member(id) || std::find(victims_.begin(), victims_.end(), id) != victims_.end()) continue;
-    survivors_.insert(id);
-    has_witness_ = has_witness_ || id.value <= first;
   }
 }
 
 std::optional<BrokenRule> Refounding::run() {
   Simulation& simulation = cluster_.simulation();
-  const bool is_told = random_.chance(200000);
   const bool is_cut_off = random_.chance(600000);
   if (is_cut_off) simulation.partition(victims_);
   // The answer of a distant member comes too late for an election, but in time for a node that has asked at its start.
   if (!is_cut_off) delay_survivors(election_timeout_ / 5);
-  wipe(is_told);
+  wipe();
   // A second cluster may dissolve again soon, so this looks after each step.
   const auto founder = [this] {
     const auto found =
         std::find_if(victims_.begin(), victims_.end(), [this](NodeId id) { return is_in_second_cluster(id); });
     return found == victims_.end() ? NodeId{} : *found;
   };
-  const bool is_vetoed = is_told || (has_witness_ && !is_cut_off);
-  if (simulation.run_until([&] { return is_vetoed && founder() != NodeId{}; }, 6 * times_.timeout)) {
-    report("iS16", founder(),
-           is_told ? "the node is told that its cluster exists, and bootstraps another one"
-                   : "the node bootstraps a cluster beside a reachable member of an older one");
-  }
+  const TimePoint watched_until = simulation.now() + 6 * times_.timeout;
+  if (simulation.run_until([&] { return founder() != NodeId{}; }, 6 * times_.timeout)) judge_founding(founder());
+  simulation.run_for(watched_until - simulation.now());
   if (is_cut_off && random_.chance(500000)) write_to_second_cluster();
 
   simulation.heal();
@@ -66,29 +74,44 @@ std::optional<BrokenRule> Refounding::run() {
            is_in_second_cluster(id) ? "the node still serves a second cluster, although the older one lists it"
                                     : "the node did not join the older cluster in time");
   }
-  // The second cluster lists the first members, so it reaches one that has data even if that has no leader.
-  const auto still_serves = [this](NodeId id) { return cluster_.is_running(id) && is_in_second_cluster(id); };
-  const auto has_stopped = [&] {
-    const auto serving = static_cast<std::size_t>(std::count_if(victims_.begin(), victims_.end(), still_serves));
-    return serving <= first_voters_ / 2;
-  };
-  if (has_witness_ && !simulation.run_until(has_stopped, 6 * times_.timeout)) {
-    report("iS17", *std::find_if(victims_.begin(), victims_.end(), still_serves),
-           "a second cluster keeps its quorum, although one of its first members has other data");
-  }
   judge_survivors();
   judge_failures();
   return verdicts_.first();
 }
 
-void Refounding::wipe(bool is_told) {
+void Refounding::judge_founding(NodeId founder) {
+  if (edit_ == Edit::lists_only_victims) return;
+  const std::size_t voters = ledger_.history.committed_configuration().value.voters.size();
+  if (victims_.size() < cluster_.first_voters().size()) {
+    report("iS16", founder, "the node bootstraps a cluster without the answer of a first voter");
+  } else if (std::ranges::any_of(victims_, [this](NodeId id) { return cluster_.told().contains(id); })) {
+    report("iS16", founder, "the node bootstraps a cluster, although a first voter is told that one exists");
+  } else if (edit_ == Edit::none && 2 * victims_.size() < voters && have_first_voters_stayed()) {
+    report("iS27", founder, fmt::format("{} lost disks of {} found a second cluster", victims_.size(), voters));
+  }
+}
+
+bool Refounding::have_first_voters_stayed() const {
+  const LogHistory& history = ledger_.history;
+  for (LogIndex index{1}; index <= history.committed(); index = next(index)) {
+    const std::vector<Peer>& voters = history.configuration_of({index, history.committed_at(index).term}).value.voters;
+    const auto votes = [&](NodeId id) { return std::ranges::contains(voters, id, &Peer::id); };
+    if (!std::ranges::all_of(cluster_.first_voters(), votes)) return false;
+  }
+  return true;
+}
+
+void Refounding::wipe() {
+  Configuration only_victims;
+  for (const NodeId id : victims_) only_victims.voters.push_back({id, "node-" + std::to_string(id.value)});
   Simulation& simulation = cluster_.simulation();
   for (const NodeId id : cluster_.ids()) {
     if (!survivors_.contains(id)) cluster_.crash(id);
   }
   for (const NodeId id : victims_) {
     simulation.replace_disk(id);
-    cluster_.tell(id, is_told);
+    if (edit_ != Edit::none) cluster_.tell(id, edit_ == Edit::sets_cluster_exists);
+    if (edit_ == Edit::lists_only_victims) cluster_.give(id, only_victims);
     simulation.run_for(random_.log_between(std::chrono::microseconds(1), 2 * times_.timeout));
     cluster_.start(id);
   }

@@ -1,10 +1,10 @@
-// Refounding: the last phase of some runs. A majority of the first members lose their disks and start with their
-// original options, so that they could found a second cluster.
+// Refounding: the last phase of some runs. Some nodes lose their disks and start empty: a majority of the first voters,
+// all of them, or a minority of the voters whose settings wrongly list only themselves.
 //
-//   iS16  they found none if they are told that the cluster exists, or if one of the first members is reachable
+//   iS16  they found no second cluster unless they are all first voters, and none is told that the cluster exists
+//   iS27  a minority of lost disks founds none, unless the operator has changed the settings for the worse
 //   iS17  a second cluster leaves the older one unharmed. Its nodes stop serving once the older one reaches them. They
-//         join it if they have served nothing, and fail otherwise. It loses its quorum once it reaches a first member
-//         that has kept its data.
+//         join it if they have served nothing, and fail otherwise.
 //
 // The other checks know only one cluster, so they must not watch this phase. It judges by the status of the nodes.
 #pragma once
@@ -35,7 +35,14 @@ class Refounding {
   [[nodiscard]] std::optional<BrokenRule> run();
 
  private:
-  void wipe(bool is_told);
+  /// What the operator does to the settings of the victims.
+  enum class Edit : std::uint8_t { none, sets_cluster_exists, clears_cluster_exists, lists_only_victims };
+
+  void choose_victims();
+  void wipe();
+  /// Returns false if a first voter has ever left the voters. Its disk is then none of theirs.
+  [[nodiscard]] bool have_first_voters_stayed() const;
+  void judge_founding(NodeId founder);
   void delay_survivors(Duration delay);
   void write_to_second_cluster();
   /// Returns whether the node has the log of another cluster than the original one.
@@ -55,10 +62,9 @@ class Refounding {
   const Times times_;
   const Duration election_timeout_;  // the shortest one
   Random random_;
-  std::size_t first_voters_ = 0;
+  Edit edit_ = Edit::none;
   std::vector<NodeId> victims_;
   std::set<NodeId> survivors_;  // the members that keep their disks
-  bool has_witness_ = false;    // one of the survivors is a first member
   bool was_proposed_ = false;
   NodeId has_acknowledged_;  // the leader of the second cluster, if its write succeeded
   Verdicts verdicts_;

@@ -199,7 +199,7 @@ void Trial::replace_broken(const std::set<NodeId>& core) {
   if (std::any_of(core.begin(), core.end(), is_impaired)) return cluster_.waive(Waiver::replacement_skipped);
   Membership goal;
   for (const NodeId id : core) {
-    const bool votes = goal.voters.empty() || !random.chance(250000);
+    const bool votes = goal.voters.empty() || (!random.chance(250000) && cluster_.may_grow_to(goal.voters.size() + 1));
     (votes ? goal.voters : goal.learners).push_back({id, "node-" + std::to_string(id.value)});
   }
   LivenessCheck& liveness = checks_.liveness();
@@ -224,6 +224,9 @@ void Trial::replace_broken(const std::set<NodeId>& core) {
 }
 
 void Trial::heal_all() {
+  // These phases add a voter that does not exist.
+  const bool will_grow = settings_.faults.contains(Fault::maintenance) || settings_.faults.contains(Fault::address);
+  if (will_grow && !cluster_.may_grow_to(cluster_.ids().size() + 1)) cluster_.tell_first_voters();
   nemesis_.heal_all();
   const std::vector<NodeId>& ids = cluster_.ids();
   run_to(nemesis_.healed_at() + timeout_max());  // a returning node may campaign first
