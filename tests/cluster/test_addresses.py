@@ -19,8 +19,7 @@ def test_each_node_reaches_its_peers_at_the_addresses_that_it_was_given(cluster)
     n1, n2, n3 = nodes
     nowhere = cluster.add().raft_url
     n1.env["PEERS"] = f"{n2.raft_url},{nowhere}"
-    cluster.start_nodes([n2, n3])
-    n1.start()
+    cluster.start_nodes([n1, n2, n3])  # n1 cannot get all votes, so another node leads
     wait_until(lambda: n1.status().get("clusterVersion") == NEW_VERSION, "n1 has the configuration of the leader")
     for number in range(20):
         cluster.write("number", str(number))

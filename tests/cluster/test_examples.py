@@ -70,6 +70,8 @@ def test_the_counter_of_the_readme_neither_loses_nor_repeats_a_count_when_nodes_
     nodes, counted = {}, []
     for number in NUMBERS:
         start(number)
+    nodes[1].stdin.write(b"\n")
+    wait_until(lambda: counts_of(nodes[1]), "the cluster begins")
     for killed in NUMBERS * 2:  # the leader is among them
         others = [nodes[number] for number in NUMBERS if number != killed]
         wanted = [len(counts_of(node)) + 50 for node in others]
@@ -80,7 +82,7 @@ def test_the_counter_of_the_readme_neither_loses_nor_repeats_a_count_when_nodes_
         wait_until(lambda: [len(counts_of(node)) for node in others] == wanted, "the other nodes count")
         start(killed)
     counted += [value for node in nodes.values() for value in counts_of(node)]
-    assert sorted(counted) == list(range(1, 601))
+    assert sorted(counted) == list(range(1, 602))
 
 
 def test_a_lock_survives_the_leader_and_ends_unless_it_is_renewed(shell):
@@ -278,7 +280,7 @@ def test_empty_nodes_that_start_before_the_imported_one_join_it(shell):
     with closing(sqlite3.connect(shell.cwd / "old.db")) as old:
         old.executescript("CREATE TABLE t (x); INSERT INTO t VALUES ('old')")
     service = Service(shell, "replicated_sqlite", 8020, first=(2, 3))
-    service.leader()
+    wait_until(lambda: service.status(2).get("abstention", "").endswith("node 1"), "the empty nodes wait for node 1")
     shell.run("replicated_sqlite", "--import", "old.db")
     service.start(1)
 

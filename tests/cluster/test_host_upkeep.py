@@ -63,6 +63,10 @@ def test_the_groups_of_a_cluster_that_grows_from_one_host_get_three_voters(shell
     for number in (2, 3):
         host = Host(shell, number)
         host.start("sharded", *addresses(*range(1, number + 1)), "--join")
+        if number == 2:
+            assert "with `cluster_exists` first" in first.raftctl("add-host", number, host.url, status=1)
+            assert first.process.stop() == 0
+            first.start("sharded", *addresses(1), "--join")
         first.raftctl("add-host", number, host.url)
     first.raftctl("rebalance")
     assert first.page("/raft/placement")["voters"] == [{"count": 3, "groups": "46,50"}]

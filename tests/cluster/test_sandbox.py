@@ -14,8 +14,10 @@ def test_a_follower_with_a_full_volume_catches_up_when_there_is_room_again(clust
     nodes = cluster.create(3, storage=storage)
     small = nodes[2]
     small.data_root = sandbox.volume(cluster.folder / "volume", size_mib=32)
-    cluster.start_nodes(nodes[:2])
-    small.start()
+    if cluster.start_nodes(nodes) is small:
+        small.stop()
+        cluster.leader(nodes[:2])
+        small.start()
     cluster.write("before", "1")
     cluster.wait_converged()
 

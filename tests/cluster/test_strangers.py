@@ -76,7 +76,7 @@ def test_an_unwiped_machine_of_an_earlier_cluster_stops_only_itself(shell):
 
 
 @pytest.mark.usefixtures("sandbox")
-def test_a_cluster_from_a_backup_outlasts_hosts_that_bootstrap_again(shell):
+def test_a_cluster_from_a_backup_outlasts_a_majority_of_empty_hosts(shell):
     [source] = start_hosts(shell, 1, 46)
     source.raftctl("backup", "backup")
     wipe(source)
@@ -91,13 +91,11 @@ def test_a_cluster_from_a_backup_outlasts_hosts_that_bootstrap_again(shell):
         wipe(host)
     for host in others:
         host.start("sharded", *addresses(1, 2, 3), "--empty")
-    others[0].raftctl("create-groups", 46)
+    attempt = ("raftctl", "--endpoints", others[0].url, "--timeout", 3, "create-groups", 46)
+    wait_until(lambda: "It waits for node 1." in shell.attempt(*attempt).stderr, "the empty hosts wait for host 1")
 
     first.start("sharded", "--join")
 
-    for host in others:
-        host.process.wait_printed("has stopped serving")
-    raftctl(others, "give-way", "all")
     first.raftctl("recover", "all")
     assert [host.wait_read("color") for host in hosts] == ["kept"] * 3
 
@@ -164,26 +162,19 @@ def test_one_backup_that_is_restored_on_each_node_gives_one_cluster(cluster, she
 
 
 def test_a_node_that_a_stranger_has_stopped_resumes_when_that_is_gone(cluster):
-    *founders, stranger = cluster.create(3, env=QUICK | {"KV_CLUSTER": "same"})
-    del stranger.env["PEERS"]
-    for node in cluster.nodes:
-        del node.env["PEER_IDS"]  # so that its port names each node, with or without peers
-    cluster.start_nodes([stranger])
-    cluster.write("early", "served", among=[stranger])  # a node without a committed entry would give way itself
-    stranger.stop()
-    cluster.start_nodes(founders)
-    values = cluster.write_keys("kept", 2, among=founders)
-    cluster.wait_converged(founders)
+    *strangers, node = cluster.start(3, env=QUICK | {"KV_CLUSTER": "same"})
+    cluster.wait_healthy()
+    cluster.stop_nodes()
+    node.wipe()
+    node.env.update(PEERS=node.raft_url, PEER_IDS=node.name)
+    cluster.start_nodes([node])
+    values = cluster.write_keys("kept", 2, among=[node])
 
-    stranger.start()  # in the place of a first member that has never joined
+    cluster.start_nodes(strangers)  # they have recorded an earlier disk of the node
 
-    for node in founders:
-        assert "--resume" in wait_until(lambda node=node: node.status().get("failure"), f"{node.name} stops")
-        node.stop()
-    cluster.write("own", "served", among=[stranger])
-    stranger.stop()
-    assert "no stranger has stopped this node" in stranger.run("--resume").stderr
-    for node in founders:
-        assert node.run("--resume").returncode == 0
-    cluster.start_nodes(founders)
-    assert {key: cluster.leader(founders).read(key, "linearizable") for key in values} == values
+    assert "--resume" in wait_until(lambda: node.status().get("failure"), f"{node.name} stops")
+    cluster.stop_nodes()
+    assert "no stranger has stopped this node" in strangers[0].run("--resume").stderr
+    assert node.run("--resume").returncode == 0
+    cluster.start_nodes([node])
+    assert {key: node.read(key, "linearizable") for key in values} == values

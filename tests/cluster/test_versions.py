@@ -49,9 +49,13 @@ def test_the_version_rises_when_the_last_hold_ends(cluster, kvserver, storage, t
 
 
 @pytest.mark.parametrize("storage, transport", [("json", "http"), ("wal", "tcp")])
-def test_a_cluster_whose_third_node_has_never_started_takes_idempotent_writes(cluster, storage, transport):
+def test_a_cluster_whose_third_node_stops_after_the_bootstrap_takes_idempotent_writes(cluster, storage, transport):
     *running, late = cluster.create(3, storage=storage, transport=transport, env=QUICK)
-    cluster.start_nodes(running)
+    late.env["KV_HOLD_VERSION"] = "1"
+    cluster.start_nodes(cluster.nodes)
+    cluster.wait_converged()
+    late.kill()
+    del late.env["KV_HOLD_VERSION"]
 
     def write_once():
         session = {"X-Client-Id": "client", "X-Request-Seq": "1"}

@@ -161,6 +161,13 @@ void NodeModel::tick(Outcome& outcome) {
 void NodeModel::time_out(Outcome& outcome) {
   if (suspects_loss() && core().next_deadline() > now_) tick(outcome);
   if (core().next_deadline() != kNever) now_ = std::max(now_, core().next_deadline());
+  // The polls of a loading member only anticipate the heartbeat, and their number depends on the time.
+  const core::State& state = core::state_of(core());
+  const auto loads = [](const auto& follower) { return follower.second.readiness().is_loading; };
+  if (const auto* leader = std::get_if<core::Leader>(&state.role); leader != nullptr && !shape_.quiesces) {
+    if (std::any_of(leader->followers.begin(), leader->followers.end(), loads))
+      now_ = std::max(now_, state.timers.heartbeat);
+  }
   step(TimeAdvanced{}, outcome);
 }
 

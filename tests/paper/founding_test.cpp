@@ -296,7 +296,9 @@ TEST_CASE("a majority of a placed group that never committed anything can still 
 TEST_CASE("a bootstrap needs the votes of all first voters, and raises no term while one is missing") {
   for (const bool pre_vote : {true, false}) {
     CAPTURE(pre_vote);
-    CoreCluster cluster(5, {.pre_vote = pre_vote}, 1);
+    CoreOptions options;
+    options.pre_vote = pre_vote;
+    CoreCluster cluster(5, options, 1);
     format_for_bootstrap(cluster);
     connect(cluster, {1, 2, 3, 4});
     CHECK_FALSE(cluster.elect());

@@ -152,13 +152,17 @@ TEST_CASE("a state machine that ignores an error of its disk is found, if its se
 }
 
 TEST_CASE("a durable state machine leaves a second cluster that has served no write") {
-  SimulateOptions options = chain_runs(15, 1, {"disk.wiped_founders"});
-  options.nodes = 5;
-  options.seconds = 1;
-  const SimulateReport report = simulate(stored_chain_service(Keeping::atomic), options);
-  INFO(to_text(report));
-  CHECK(report.violations.empty());
-  CHECK(report.marks.at("second_cluster_recognized") > 0);
+  bool was_recognized = false;
+  for (std::uint64_t seed = 15; seed <= 100 && !was_recognized; ++seed) {
+    SimulateOptions options = chain_runs(seed, 1, {"disk.wiped_founders"});
+    options.nodes = 5;
+    options.seconds = 1;
+    const SimulateReport report = simulate(stored_chain_service(Keeping::atomic), options);
+    INFO(to_text(report));
+    CHECK(report.violations.empty());
+    was_recognized = report.marks.at("second_cluster_recognized") > 0;
+  }
+  CHECK(was_recognized);
 }
 
 TEST_CASE("a node whose log lost entries behind its state machine returns once its state is deleted") {

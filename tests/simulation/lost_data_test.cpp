@@ -1,6 +1,7 @@
 // Faults that destroy stored data: those that simulate() draws, and stories that lie beyond its limits.
 #include "checks/checks.hpp"
 #include "checks/invariant_names.hpp"
+#include "simulation/node_access.hpp"
 #include "support/catch.hpp"
 #include "support/counter.hpp"
 #include "support/slow_build.hpp"
@@ -53,7 +54,8 @@ TEST_CASE("each fault that destroys data strikes, and the cluster survives it") 
   CHECK(report.faults.contains(fault));
 }
 
-// No disk is recorded yet, so both incarnations count as voters. Node 3 stays down, or each could win another vote.
+// No disk of a placed group is recorded yet, so both incarnations count as voters. Node 3 stays down, or each could win
+// another vote.
 TEST_CASE("one vote does not elect two incarnations of a node") {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
@@ -63,8 +65,13 @@ TEST_CASE("one vote does not elect two incarnations of a node") {
     options.adjust = [](NodeId id, NodeOptions& node) { node.core.election_timeout *= id == NodeId{2} ? 100 : 1; };
     CheckedCluster cluster(options);
     testkit::Simulation& nodes = cluster.nodes;
-    nodes.start({1});
-    nodes.start({2});
+    const auto start_both = [&nodes] {
+      for (const NodeId id : {NodeId{1}, NodeId{2}}) {
+        nodes.start(id);
+        node_of(nodes, id).set_provenance({.bootstraps_with_majority = true});
+      }
+    };
+    start_both();
     REQUIRE(nodes.run_until([&] { return nodes.status({2}).term == Term{1}; }, 10s));
     nodes.cut({1}, {2}, true);
     REQUIRE(nodes.run_until([&] { return nodes.leader() == NodeId{1}; }, 1s));
@@ -72,8 +79,7 @@ TEST_CASE("one vote does not elect two incarnations of a node") {
     REQUIRE(nodes.swap_disk({1}));
     if (seed % 2 == 0) nodes.crash({2});  // it then knows only the id for which it has voted
     nodes.heal();
-    nodes.start({1});
-    nodes.start({2});
+    start_both();
     REQUIRE(nodes.run_until([&] { return nodes.leader() == NodeId{1}; }, 20s));
     CHECK(nodes.status({1}).term > Term{1});
     CHECK(cluster.verdict().empty());

@@ -49,6 +49,7 @@ TEST_CASE("a state machine with a bug in its snapshots fails on hosts with a pla
   testkit::Service service = routed_counter();
   service.machine = [] { return std::make_unique<Forgetful>(); };
   testkit::SimulateOptions options = with_placement(10);
+  options.first_seed = 2;  // which shows the bug without a fault
   options.violations_max = 1;
   options.replay_command = "sim";
   const testkit::SimulateReport report = simulate(service, options);
@@ -56,6 +57,7 @@ TEST_CASE("a state machine with a bug in its snapshots fails on hosts with a pla
   CHECK(report.violations[0].invariant == "iS7");
   CHECK(report.violations[0].replay.starts_with("sim --seed " + std::to_string(report.violations[0].seed) +
                                                 " --placement --seconds "));
+  INFO(report.violations[0].replay);
   CHECK(report.violations[0].replay.find("--faults none") != std::string::npos);
 
   options.first_seed = report.violations[0].seed;

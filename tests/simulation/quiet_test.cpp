@@ -45,14 +45,13 @@ TEST_CASE("iL5: a day without faults has one election and no retry") {
 
   checks.finish();
   CHECK(!checks.verdicts().has_violation());
-  // Only harmless situations occurred: after the election, the disk of the third node was recorded and the version
-  // rose.
+  // Only harmless situations occurred: after the election, the version rose.
   std::set<std::string> hit;
   for (const auto& [name, times] : checks.marks()) {
     if (times != 0) hit.emplace(name);
   }
   hit.erase("commit_before_own_write");  // chance decides whether the leader's disk is ever the slowest
-  CHECK(hit == std::set<std::string>{"configuration_changed", "versions_raised"});
+  CHECK(hit == std::set<std::string>{"versions_raised"});
   std::uint64_t elections = 0;
   for (std::uint64_t id = 1; id <= options.nodes; ++id) {
     const Metrics metrics = cluster.metrics({id});

@@ -1,6 +1,6 @@
 #include "support/protocol_digest.hpp"
 
-#include "core/availability.hpp"
+#include "core/context.hpp"
 
 #include <map>
 #include <optional>

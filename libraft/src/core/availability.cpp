@@ -62,14 +62,6 @@ void watch_state_machine(Context& context) {
   round = {applying.commit, late_at, context.now >= round.late_at};
 }
 
-bool is_loading(const State& state) {
-  if (!state.policy.reports_readiness) return false;
-  const Applying& applying = state.applying;
-  if (applying.applied < state.log.start().index) return true;
-  return applying.applied < std::max(applying.first_commit, state.configurations.newest().at.index) &&
-         !is_voter(state.configuration(), state.disk());
-}
-
 bool has_backlog(const State& state, LogIndex expected) {
   const Applying& applying = state.applying;
   return state.policy.reports_readiness &&

@@ -21,9 +21,6 @@ void on_detour(State& state, const Detour& detour);
 
 /// After each event: measures how far the state machine of this node is behind, which its replies announce.
 void watch_state_machine(Context& context);
-/// Returns true if this node has yet to restore a snapshot. A node without a vote must also apply its newest
-/// configuration, and all that was committed when it began to receive entries.
-[[nodiscard]] LIBRAFT_EXPORT bool is_loading(const State& state);
 /// Returns true if this node has yet to apply a committed entry, or one up to `expected`.
 [[nodiscard]] bool has_backlog(const State& state, LogIndex expected);
 

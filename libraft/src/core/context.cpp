@@ -3,7 +3,6 @@
 #include "base/assert.hpp"
 #include "core/announcement.hpp"
 #include "core/attributes.hpp"
-#include "core/availability.hpp"
 
 #include <libraft/codec.hpp>
 
@@ -88,6 +87,14 @@ PersistId resting_on(const Context& context, Rests rests) {
       return context.state.counters.last_write;
   }
   return context.state.counters.last_write;
+}
+
+bool is_loading(const State& state) {
+  if (!state.policy.reports_readiness) return false;
+  const Applying& applying = state.applying;
+  if (applying.applied < state.log.start().index) return true;
+  return applying.applied < std::max(applying.first_commit, state.configurations.newest().at.index) &&
+         !is_voter(state.configuration(), state.disk());
 }
 
 void send(Context& context, NodeId to, MessageBody body, Rests rests) {

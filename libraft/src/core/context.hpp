@@ -36,6 +36,9 @@ void finish_batch(Context& context);
 
 /// Returns the founder that this node knows to be committed, or zero.
 [[nodiscard]] Incarnation committed_founder(const State& state);
+/// Returns true if this node has yet to restore a snapshot. A node without a vote must also apply its newest
+/// configuration, and all that was committed when it began to receive entries.
+[[nodiscard]] LIBRAFT_EXPORT bool is_loading(const State& state);
 
 /// Which write must be durable before a message leaves.
 enum class Rests {

@@ -1,7 +1,6 @@
 #include "core/quiescence.hpp"
 
 #include "base/overloaded.hpp"
-#include "core/availability.hpp"
 #include "core/preferred_leader.hpp"
 #include "core/timers.hpp"
 

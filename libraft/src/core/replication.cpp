@@ -298,7 +298,7 @@ void announce_commit(Context& context) {
     // A small state is loaded long before the next heartbeat, and a change of the members waits for that news.
     const bool is_polled = progress.is_awaited_since(context.now - state.options.heartbeat_interval);
     if (!progress.is_idle() || (is_known && !is_polled)) continue;
-    const bool is_awaited = progress.told_commit() < progress.awaited_commit();
+    const bool is_awaited = !is_known && progress.told_commit() < progress.awaited_commit();
     if (is_awaited) context.mark(Mark::commit_announced);
     if (is_awaited || is_due) {
       send_empty_append(context, id, progress, progress.match());

@@ -41,7 +41,7 @@ bool is_among(const std::vector<errc>& codes, errc code) {
 
 TEST_CASE("each error has one meaning for the caller") {
   const auto all = all_errors();
-  CHECK(all.size() == 48);
+  CHECK(all.size() == 49);
   for (const errc code : all) {
     const std::error_code error = code;
     CAPTURE(error.message());

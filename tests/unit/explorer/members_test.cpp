@@ -102,6 +102,9 @@ TEST_CASE("explorer: a configuration that does not wait for the one before is re
   start.script.push_back({ScriptLine::Action::happen, Happening::change_members, 1, 0});
   start.script.push_back({ScriptLine::Action::settle, Happening::deliver, 1, 2});
   start.script.push_back({ScriptLine::Action::settle, Happening::deliver, 1, 3});
+  // The next reply says that node 3 has applied its log.
+  start.script.push_back({ScriptLine::Action::happen, Happening::heartbeat_due, 1, 0});
+  start.script.push_back({ScriptLine::Action::settle, Happening::deliver, 1, 3});
   Catalogue catalogue(start.shape, {});
   World world = scripted(catalogue, start).world;
   REQUIRE(catalogue.view(world.nodes[0]).log == kJoint);

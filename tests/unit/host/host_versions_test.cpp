@@ -89,12 +89,7 @@ TEST_CASE_METHOD(FoundingHosts, "a new group begins at the version of the placem
     start_with(id, [](NodeOptions& options) { options.state_machine_version = 4; });
   join();
   running[3].reset();
-  SECTION("a placed one") {
-    REQUIRE_FALSE(running[1]->placement().create_groups({{1}}));
-  }
-  SECTION("one that is created by hand") {
-    create_on_all({{1}});
-  }
+  REQUIRE_FALSE(running[1]->placement().create_groups({{1}}));
   // Nothing tells which state machine the third host has for this group.
   CHECK(first_versions_of({1}) == Versions{kNewestClusterVersion, 0});
 }
@@ -133,15 +128,23 @@ TEST_CASE_METHOD(FoundingHosts, "the version of the placement proves nothing abo
   for (const std::size_t id : {1u, 2u})
     REQUIRE(comes_true([&] { return running.at(id)->placement().status().hosts.size() == 3; }));
   create_on_all({{1}});
+  peers = all;
+  start_with(3, hold);
+  REQUIRE_FALSE(running[3]->create({{1}}));
   CHECK(first_versions_of({1}).cluster == kOldestClusterVersion);
 }
 
-TEST_CASE_METHOD(FoundingHosts, "a placement that is founded while a host is down has all its functions") {
+TEST_CASE_METHOD(FoundingHosts, "a placement waits for its last first host, and names it") {
   for (const std::size_t id : {1u, 2u}) start(setup_of(id));
-  const PlacementOptions options{.timeout = std::chrono::seconds(60)};
-  REQUIRE_FALSE(running[1]->placement().create_groups({{1}}, options));
-  CHECK(first_versions_of({1}).cluster == kOldestClusterVersion);
-  CHECK_FALSE(running[1]->placement().begin_maintenance({2}, options));
+  REQUIRE(comes_true([&] {
+    std::string reason;
+    const PlacementOptions brief{.timeout = std::chrono::milliseconds(300)};
+    REQUIRE(running[1]->placement().create_groups({{1}}, brief, &reason) == errc::timeout);
+    return reason.contains("It waits for node 3.");
+  }));
+  start(setup_of(3));
+  REQUIRE_FALSE(running[1]->placement().create_groups({{1}}, {.timeout = std::chrono::seconds(60)}));
+  CHECK(routed_count(*running[1], 1) == "1");
 }
 
 TEST_CASE_METHOD(MixedReleases, "groups that are created during an upgrade serve, and their replicas agree") {
@@ -163,12 +166,11 @@ TEST_CASE_METHOD(MixedReleases, "the host with the old release can be the last o
   start_release(1, 2);
   start_release(2, 2);
   create_on_all({{1}});
-  REQUIRE(submit(*running[1]->group({1}), "a") == std::error_code{});
   start_release(3, 1);
   REQUIRE_FALSE(running[3]->create({{1}}));
   REQUIRE(comes_true([&] { return running[3]->group({1})->status().versions == Versions{kNewestClusterVersion, 1}; }));
   REQUIRE(submit(*running[3]->group({1}), "b") == std::error_code{});
-  for (const std::size_t id : {1u, 2u, 3u}) CHECK(read(*running[id]->group({1})) == "a0b1");
+  for (const std::size_t id : {1u, 2u, 3u}) CHECK(read(*running[id]->group({1})) == "b1");
 }
 
 TEST_CASE_METHOD(HostCluster, "an upgraded node that starts with an empty folder agrees with the others") {

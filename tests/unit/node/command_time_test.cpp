@@ -51,6 +51,7 @@ TEST_CASE("a time and an ordered client have the documented bytes") {
 
 TEST_CASE("commands have the time of their leader, also before the last first member has started") {
   NodeWorld world(3, stamp);
+  world.bootstrap_with_majority();
   for (const std::uint64_t id : {1u, 2u}) world.create_and_start(world[id]);
   Member& leader = world.elect();
   world.pass(1s);

@@ -41,6 +41,7 @@ TEST_CASE("a founder that begins with another state stops at once") {
 
 TEST_CASE("a member that starts late or with a new disk stops at once if its state differs") {
   Beginning group(3, GENERATE(false, true));
+  group.world.bootstrap_with_majority();
   const bool has_run = GENERATE(false, true);
   for (const std::uint64_t id : {1u, 2u}) group.start(id, 0u);
   group.world.elect();

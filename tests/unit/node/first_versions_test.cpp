@@ -98,7 +98,7 @@ TEST_CASE("a group begins at once with the version that its host knows, although
   for (const std::uint64_t id : {1u, 2u}) {
     world[id].options.state_machine_version = 0;
     world.create_and_start(world[id]);
-    world[id].node->set_provenance({.known_cluster_version = kNewestClusterVersion});
+    world[id].node->set_provenance({.known_cluster_version = kNewestClusterVersion, .bootstraps_with_majority = true});
   }
   CHECK(world.elect().status().configuration.versions == Versions{kNewestClusterVersion, 0});
 }
@@ -125,8 +125,9 @@ TEST_CASE("a cluster that is founded under a hold serves, and each node can go b
   world.check_all({9, 0}, "a0");
 }
 
-TEST_CASE("a cluster serves without a founder, and that one can come late with an older release") {
+TEST_CASE("a placed group serves without a founder, and that one can come late with an older release") {
   Founders world(GENERATE(3u, 5u));
+  world.bootstrap_with_majority();
   for (std::uint64_t id = 1; id < world.size; ++id) world.start(id);
   world.await(world.elect().propose("a"));
   world.submit("b");
@@ -140,6 +141,7 @@ TEST_CASE("a cluster serves without a founder, and that one can come late with a
 
 TEST_CASE("the successor of a leader that dies before its first entry founds the cluster") {
   Founders world(5);
+  world.bootstrap_with_majority();
   for (const std::uint64_t id : {1u, 2u, 3u, 4u}) world.start(id);
   REQUIRE(world.elect().status().log_last == LogId{});
   world[1].crash();
@@ -149,6 +151,7 @@ TEST_CASE("the successor of a leader that dies before its first entry founds the
 
 TEST_CASE("a proposal that cannot wait for the first entry is certainly not done") {
   Founders world(3);
+  world.bootstrap_with_majority();
   for (const std::uint64_t id : {1u, 2u}) world.start(id);
   ProposeOptions hurried;
   hurried.timeout = 20ms;

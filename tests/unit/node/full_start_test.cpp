@@ -68,6 +68,7 @@ struct World : WalWorld {
 
 TEST_CASE("a node waits for space to format its storage, and sends nothing meanwhile") {
   World world(3, GENERATE(false, true));
+  world.bootstrap_with_majority();
   Member& full = world[1];
   world.disk(full).set_full();
   world.start();

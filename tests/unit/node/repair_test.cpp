@@ -165,6 +165,7 @@ TEST_CASE("damaged entries that only a minority had are dropped without a leader
 
 TEST_CASE("a repair counts the answer of a voter whose own founding was never committed") {
   WalWorld world(3);
+  world.bootstrap_with_majority();
   world.network.drop_if(has_entries);
   world.create_and_start_all();
   Member& first = world.elect();

@@ -395,8 +395,9 @@ TEST_CASE("a submission that may be in a log has an unknown outcome") {
   CHECK(world.await(leader.submit("a")).error == errc::timeout);
 }
 
-TEST_CASE("a new cluster takes submissions before its last member starts") {
+TEST_CASE("a new placed group takes submissions before its last member starts") {
   SubmitWorld world(3);
+  world.bootstrap_with_majority();
   for (const std::uint64_t id : {1u, 2u}) world.create_and_start(world[id]);
   world.run();
   for (const std::uint64_t id : {1u, 2u}) CHECK(world.reply_to(world[id].submit("a")) == std::to_string(id));

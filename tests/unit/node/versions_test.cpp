@@ -77,6 +77,7 @@ TEST_CASE("one member holds both versions back, and they rise when it ends its h
 TEST_CASE("a transport or storage that declares a version below the floor is refused at the start") {
   const std::string part = GENERATE("transport", "storage");
   NodeWorld world(3);
+  world.bootstrap_with_majority();
   if (part == "transport") {
     world[1].wrap_transport = [](auto below) { return std::make_unique<OldTransport>(std::move(below)); };
   } else {

@@ -101,7 +101,7 @@ TEST_CASE("a fault on one link does not change the random numbers of the others"
     lossy.loss_ppm = loss;
     cluster.simulation.set_link({1}, {2}, lossy);
     cluster.simulation.start_all();
-    cluster.simulation.run_for(10s);
+    cluster.simulation.run_for(20s);  // without node 1, the others only ask for pre-votes
     std::vector<std::pair<TimePoint, Message>> heard;
     for (const auto& [time, message] : cluster.recorder.delivered) {
       if (message.route.from != NodeId{1} && message.route.to != NodeId{1}) heard.emplace_back(time, message);

@@ -67,7 +67,7 @@ bool Ledger::can_reach(const std::set<NodeId>& nodes, const std::vector<Peer>& v
   });
 }
 
-bool Ledger::can_lose_disk(NodeId node) const {
+bool Ledger::can_lose_disk(NodeId node, const std::set<NodeId>& told) const {
   const LogIndex committed = history.committed();
   if (committed == LogIndex{}) return false;
   const LogId last{committed, history.committed_at(committed).term};
@@ -83,9 +83,11 @@ bool Ledger::can_lose_disk(NodeId node) const {
   // The new disk has no entries, and will vote for anybody who still counts it.
   const auto is_emptied = [&](NodeId id) { return id == node || disks.at(id).is_deleted; };
   const auto lacks_committed = [&](NodeId id) { return is_emptied(id) || !disks.at(id).log.covers(last); };
-  // An empty log wins only with all votes, and a quorum keeps its entries.
+  const auto would_bootstrap = [&](const Peer& voter) {
+    return !told.contains(voter.id) && disks.contains(voter.id) && lacks_committed(voter.id);
+  };
   const auto can_win = [&](LogId end) {
-    if (end == LogId{}) return false;
+    if (end == LogId{}) return std::ranges::all_of(history.configuration_of(end).value.voters, would_bootstrap);
     return is_quorum(history.configuration_of(end).value, [&](const Peer& voter) {
       const bool is_empty = disks.contains(voter.id) && is_emptied(voter.id);
       const bool counts = is_empty ? voter.incarnation == Incarnation{} : is_intact(voter);

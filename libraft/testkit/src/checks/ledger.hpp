@@ -124,8 +124,8 @@ struct Ledger {
   [[nodiscard]] bool can_reach(const std::set<NodeId>& nodes, const std::vector<Peer>& voters) const;
   /// Returns whether the cluster survives the loss of the whole disk of a node: the configuration that records the disk
   /// is committed, a quorum of the recorded disks stays, and no node without the committed entries can win an election
-  /// because the new disk has forgotten its vote.
-  [[nodiscard]] bool can_lose_disk(NodeId node) const;
+  /// because the new disk has forgotten its vote. The nodes in `told` have NodeOptions::cluster_exists.
+  [[nodiscard]] bool can_lose_disk(NodeId node, const std::set<NodeId>& told = {}) const;
 };
 
 }  // namespace libraft::testkit

@@ -13,7 +13,7 @@
 namespace libraft::testkit {
 
 /// The node must be up. A crash destroys it, and its requests never complete then.
-[[nodiscard]] node::Node& node_of(Simulation& simulation, NodeId id);
+[[nodiscard]] LIBRAFT_EXPORT node::Node& node_of(Simulation& simulation, NodeId id);
 /// Gives each node its limits, from its next start on.
 LIBRAFT_EXPORT void set_limits(Simulation& simulation, std::function<base::Limits(NodeId)> limits_of);
 /// Returns the options with which the node would start.

@@ -189,7 +189,7 @@ bool FaultLimits::is_on_minority(LogId entry) const {
 
 bool FaultLimits::can_lose_disk(NodeId id) const {
   // The disk may be a witness against the old copy.
-  if (has_old_copy() || !ledger_.can_lose_disk(id)) return false;
+  if (has_old_copy() || !ledger_.can_lose_disk(id, cluster_.told())) return false;
   return sound_of(cluster_.ids()).size() == cluster_.ids().size() || can_do_without(id);
 }
 
