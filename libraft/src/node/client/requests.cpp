@@ -93,6 +93,16 @@ Requests::ProposalGroup& Requests::group_for(std::optional<Term> only_in_term, s
   return gathered_.back();
 }
 
+void Requests::take(ReadIndexRequest request) {
+  const Consistency consistency = request.consistency;
+  take_read(consistency, std::move(request));
+}
+
+void Requests::take(QueryRequest request) {
+  const Consistency consistency = request.consistency;
+  take_read(consistency, std::move(request));
+}
+
 void Requests::take_read(Consistency consistency, Request&& read) {
   if (consistency != Consistency::local) return pending_.add_read(read_group(), std::move(read));
   if (status_.is_removed) return end_with(read, errc::not_caught_up);  // it never gets another write

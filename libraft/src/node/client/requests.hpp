@@ -98,8 +98,8 @@ class Requests {
   };
 
   void take(ProposeRequest&& request);
-  void take(ReadIndexRequest request) { take_read(request.consistency, std::move(request)); }
-  void take(QueryRequest request) { take_read(request.consistency, std::move(request)); }
+  void take(ReadIndexRequest request);
+  void take(QueryRequest request);
   void take_read(Consistency consistency, Request&& read);
   [[nodiscard]] bool has_state_of_cluster() const;
   void take(WaitAppliedRequest request);
