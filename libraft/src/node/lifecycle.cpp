@@ -65,10 +65,10 @@ std::unique_ptr<Recovery> Node::make_recovery() {
   plan.revelation = revelation_;
   plan.tombstone = provenance_.tombstone;
   // A new replica may meet a leader with addresses from before a copy. Under a placement, it need not trust its own,
-  // because the map confirms the others.
+  // because the map confirms the others. Neither does a host that follows the placement of another one.
   constexpr std::uint64_t kOfNoAddress = 1;
-  plan.address =
-      provenance_.judging == protocol::Judging::proofs ? kOfNoAddress : protocol::own_address_digest(options_);
+  const bool may_be_copy = provenance_.judging == protocol::Judging::proofs || provenance_.founder != Incarnation{};
+  plan.address = may_be_copy ? kOfNoAddress : protocol::own_address_digest(options_);
   plan.is_suspicion_refuted = repair_ && repair_->is_suspicion_refuted();
   plan.may_salvage = repairs_in_a_row_ < kRepairsInARowMax;
   plan.stops_for_replies = options_.on_different_replies == OnDivergence::stop;
