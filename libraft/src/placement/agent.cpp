@@ -86,11 +86,6 @@ std::size_t count_of(const Steps& steps) {
          steps.commands.size();
 }
 
-ReportGroup report_of(const Status& status, LogIndex commit, LogIndex revision = {}) {
-  const Configuration& members = status.configuration;
-  return {status.identity.group, members.voters, members.learners, members.founder, commit, revision};
-}
-
 }  // namespace
 
 class Agent::Round {
@@ -239,7 +234,25 @@ class Agent::Round {
     // A placement that was recovered from an older copy may lack the host of the leader, which then cannot read it.
     const Peer* const leader = knows_leader(status) ? core::find(status.configuration, *status.leader) : nullptr;
     if (leader != nullptr && map_.lineage != Lineage{} && map_.find(leader->id) == nullptr)
-      steps_.commands.emplace_back(ReportHost{leader->id, leader->address});
+      steps_.commands.emplace_back(ReportHost{leader->id, for_map({*leader}, status).front().address});
+  }
+
+  [[nodiscard]] ReportGroup report_of(const Status& status, LogIndex commit, LogIndex revision = {}) const {
+    const Configuration& members = status.configuration;
+    std::vector<Peer> voters = for_map(members.voters, status);
+    std::vector<Peer> learners = for_map(members.learners, status);
+    return {status.identity.group, std::move(voters), std::move(learners), members.founder, commit, revision};
+  }
+
+  /// The map takes the address of a host that it lacks from a report. If the group has its addresses from before a move
+  /// of this host, they may be those of the original of a copy (decision 70).
+  [[nodiscard]] std::vector<Peer> for_map(std::vector<Peer> peers, const Status& status) const {
+    const HostEntry* const host = map_.find(self_);
+    const Peer* const member = core::find(status.configuration, self_);
+    const bool has_moved = host != nullptr && (host->has_moved || !status.address_mismatch.empty());
+    if (!has_moved || (member != nullptr && base::is_same_place(member->address, host->address))) return peers;
+    for (Peer& peer : peers) peer.address.resize(base::without_place(peer.address).size());
+    return peers;
   }
 
   /// An empty replica that hears of a history founds no other (§3.8), but a message does not say whether its sender is

@@ -91,6 +91,19 @@ TEST_CASE_METHOD(OneReplica,
   CHECK(round(kAgentPatience).creations.empty());
 }
 
+TEST_CASE_METHOD(OneReplica, "a group with addresses from before a move of this host gives the map none of them") {
+  const bool has_moved = GENERATE(false, true);
+  map.hosts[{1}] = {.address = has_moved ? "copy" : "host", .has_moved = true};
+  entry.members = {{{1}}};
+  replica.role = Role::leader;
+  replica.leader = NodeId{1};
+  replica.commit = {11};
+  replica.configuration_at = replica.log_last = {{11}, {2}};
+  map.apply(round().commands, {2}, kPlacementVersion);
+  REQUIRE(map.find(NodeId{3}) != nullptr);
+  CHECK(map.find(NodeId{3})->address == (has_moved ? "" : "host"));
+}
+
 TEST_CASE_METHOD(OneReplica, "a recovered group that has grown behind the map reports its members during a change") {
   entry.state = GroupEntry::State::recovering;
   entry.members = {{{1}}};
