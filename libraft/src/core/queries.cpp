@@ -17,6 +17,10 @@ TimePoint awake_time(const Core& core, TimePoint now) {
   return protocol_time(state_of(core), now);
 }
 
+LogIndex first_commit(const Core& core) {
+  return state_of(core).applying.first_commit;
+}
+
 bool awaits_voters(const Core& core) {
   return state_of(core).preference.first_term.has_value();
 }

@@ -30,6 +30,9 @@ namespace libraft::core {
 /// node that has this entry.
 [[nodiscard]] LIBRAFT_EXPORT LogId commit_of_term(const Core& core);
 
+/// Returns the commit index that came with the first entries since the start of this node, or zero.
+[[nodiscard]] LIBRAFT_EXPORT LogIndex first_commit(const Core& core);
+
 /// Returns the founder that a message names, or zero.
 [[nodiscard]] LIBRAFT_EXPORT Incarnation founder_in(const Message& message);
 /// Returns true if the message could fill an empty log from a history that has committed an entry.

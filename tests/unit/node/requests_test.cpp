@@ -68,11 +68,16 @@ TEST_CASE("a local query waits for the first entry of the cluster, and a removed
 }
 
 TEST_CASE("a new or wiped node answers no local read from the beginning of the log") {
-  const bool is_new = GENERATE(false, true);
-  CAPTURE(is_new);
+  const std::string kind = GENERATE("new", "voter", "learner");
+  CAPTURE(kind);
+  const bool is_new = kind == "new";
   NodeWorld world(3, [](base::NodeSettings& options) { options.core.append_entries_max = 1; });
   world.create_and_start_all();
   Member& leader = world.elect();
+  if (const NodeId learner = world.follower_of(leader).id; kind == "learner") {
+    const Membership goal{{{leader.id, {}}, {{6 - leader.id.value - learner.value}, {}}}, {{learner, {}}}};
+    leader.node->change_membership(goal, {}, make_plain_request().first);
+  }
   world.pass(1s);
   leader.propose("first");
   world.pass(1s);

@@ -23,7 +23,9 @@ ClientSubsystem::ClientSubsystem(const Services& node)
                    return node.protocol.profiles().stamp(node.options, node.core.configuration().value,
                                                          node.read_clocks());
                  },
-                 [&node](LogIndex index) {
+                 [&node, began_empty = node.status.log_last == LogId{}](LogIndex index) {
+                   // Nothing records the disk of a learner, so no entry admits one that was wiped.
+                   if (began_empty && index < core::first_commit(node.core)) return false;
                    const Configuration& members = core::configuration_at(node.core, index).value;
                    const Identity& self = node.protocol.self();
                    return core::is_member(members, self.node) && !is_replacing(members, self);
