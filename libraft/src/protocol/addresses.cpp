@@ -119,8 +119,8 @@ std::optional<std::string> Addresses::try_other(NodeId id) {
 void Addresses::take(const Context& context, const PeerLost& lost) {
   is_placed_ = lost.is_placed;
   if (is_placed_) history_.unmoved.clear();
-  // A transport reports a failure only once. So a new member notes it for the time when it may use stored addresses.
-  const Peer* const stored = precedes_this_node() ? core::find(stored_, lost.peer) : nullptr;
+  // A transport reports a failure only once. So this node notes it for the time when it may use stored addresses.
+  const Peer* const stored = has_moved_ || precedes_this_node() ? core::find(stored_, lost.peer) : nullptr;
   if (stored != nullptr && find_other(*stored) != nullptr && !contains(history_.moved, lost.peer))
     second_choice_.emplace(lost.peer, stored->address);
   const auto address = try_other(lost.peer);
