@@ -65,5 +65,6 @@ else
 fi
 
 printf '%s\n' "@INCLUDE = docs/Doxyfile" "${settings[@]}" | doxygen -
+python3 docs/site/search.py "$work/html"
 python3 docs/site/links.py "$work/html"
 echo "The documentation is in $work/html/index.html"

@@ -65,7 +65,21 @@ def convert_picture(match, folder):
     return f'<img src="source/{os.path.relpath(os.path.join(folder, path))}" alt="{words}"/>'
 
 
+def convert_emphasis(text):
+    """Doxygen leaves the stars if the text between them begins with code, or has a link."""
+    def convert(match):
+        if match["code"]:
+            return match[0]
+        tag = "b" if match["stars"] == "**" else "em"
+        return f"<{tag}>{match['words']}</{tag}>"
+
+    code = r"(?P<code>`[^`]*`|^    .*)"
+    emphasis = r"(?<![\w*])(?P<stars>\*\*?)(?=[^\s*])(?P<words>(?:`[^`]*`|[^*`\n]|\n(?!\n))+)(?P=stars)"
+    return re.sub(f"{code}|{emphasis}", convert, text, flags=re.M)
+
+
 def convert_text(text, page, folder):
+    text = convert_emphasis(text)
     text = re.sub(r"!\[([^\[\]]*)\]\(([^()\s]+)\)", lambda m: convert_picture(m, folder), text)
     text = re.sub(r"\[([^\[\]]*)\]\(([^()\s]+|@ref \w+)\)", lambda m: convert_link(m, page, folder), text)
     text = re.sub(r"^(##+ )(.+)$", lambda m: f"{m[1]}{m[2]} {{#{page}_{slug(m[2])}}}", text, flags=re.M)
