@@ -152,12 +152,14 @@ def test_the_alerts_have_the_delay_and_the_advice_of_the_manual():
     for rule in source("libraft/admin/monitoring/alerts.yml").split("- alert: ")[1:]:
         delay = re.search(r"(?m)^ +for: (.*)", rule)
         in_rules.append((rule.split()[0], delay[1] if delay else "", re.search(r'description: "(.*)"', rule)[1]))
+        assert re.search(r"runbook_url: .*/on_call.md#(.*)", rule)[1] == rule.split()[0].lower()
 
     def plain(text):
-        return re.sub(r"\[([^]]*)\]\([^)]*\)", r"\1", text).replace("`", "'")
+        return re.sub(r"\[([^]]*)\]\([^)]*\)", r"\1", " ".join(text.split())).replace("`", "'")
 
-    assert sorted((name.strip("`"), delay, plain(f"{cause} {cure}"))
-                  for name, delay, _, cause, cure in rows("operating/on_call.md", "alert", "after")) == sorted(in_rules)
+    sections = re.findall(r"(?s)### (Libraft\w+)\n\n\*[^*]+\*(?:\s\(for\s(\w+)\))?\.\s(.*?)\n\n",
+                          documents.read("operating/on_call.md"))
+    assert sorted((name, delay, plain(advice)) for name, delay, advice in sections) == sorted(in_rules)
 
 
 def test_each_command_of_raftctl_that_the_manual_names_exists(shell):

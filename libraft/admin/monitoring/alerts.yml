@@ -1,6 +1,7 @@
 # Prometheus alerts for any service that serves the /metrics endpoint of libraft. Each cluster needs a job of its own.
 # docs/operating/on_call.md has the same advice, with links to the procedures; a test compares the two. On a host,
 # 'raftctl groups' takes the place of /explain: it names the groups that have a problem.
+# Each runbook_url leads to the section of its alert. Replace the host by that of your clone or fork.
 groups:
   - name: libraft
     rules:
@@ -11,6 +12,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has no leader and accepts no writes."
           description: "'raftctl explain' names the nodes that do not answer. Start them. If all run, check the network between them. If a majority is lost for good, recover."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftnoleader
 
       - alert: LibraftNodeFailed
         expr: libraft_running == 0
@@ -19,6 +21,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} of {{ $labels.job }} does not run, although its process does."
           description: "'/livez?verbose' of the node gives the reason. Remove the cause, and restart the process. If the disk is broken, start the node empty."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftnodefailed
 
       # The alert itself remembers that the target was a node, so it lasts until the target is up or removed.
       - alert: LibraftNodeUnreachable
@@ -31,6 +34,7 @@ groups:
         annotations:
           summary: "Prometheus cannot reach {{ $labels.instance }} of {{ $labels.job }}."
           description: "Check the process, the machine and the network. Look at this alert first. If no node can be reached, the others cannot fire."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftnodeunreachable
 
       # Not increase(): a node finds most damage while it starts, so the counter is never seen at zero.
       - alert: LibraftDamageFound
@@ -39,6 +43,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} of {{ $labels.job }} has found damaged, lost or outdated data since it started."
           description: "Its log names the damage. Keep its data, because the node repairs them. Replace the disk if this repeats. The alert ends when the process restarts."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftdamagefound
 
       # Not increase(), for the same reason.
       - alert: LibraftPossibleDataLoss
@@ -47,6 +52,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} of {{ $labels.job }} has gone on without entries that may have been acknowledged."
           description: "Its log has an error for each time. Keep the data of all nodes, also of those that are down. Check the writes from that time, and repeat the missing ones or restore a backup. The alert ends when the process restarts."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftpossibledataloss
 
       # A new client is refused with the seventh power of this ratio: 1 in 78,000 here, and 1 in 128 at 0.5.
       - alert: LibraftSessionFilterFilling
@@ -55,6 +61,7 @@ groups:
         annotations:
           summary: "So many clients of {{ $labels.job }} have expired that new ones begin to get session_expired."
           description: "On a host, the log names the group. Let clients keep their ids or give 'since'. Otherwise, read how to clear the filter in the manual."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftsessionfilterfilling
 
       - alert: LibraftReplicasDiverged
         expr: max by (job) (libraft_divergences) > 0
@@ -62,6 +69,7 @@ groups:
         annotations:
           summary: "The replicas of {{ $labels.job }} differ, so an answer depends on the node that gives it."
           description: "'raftctl verify' names the nodes and the entries. Find the cause in the state machine before you replace any data."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftreplicasdiverged
 
       - alert: LibraftRepairStuck
         expr: libraft_repairing == 1
@@ -70,6 +78,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} of {{ $labels.job }} has been repairing its data for 5 minutes."
           description: "'/explain' of the node says what it waits for. Start the nodes that are down, and delete no folder. If no node has an intact copy, restore a backup or accept the loss."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftrepairstuck
 
       - alert: LibraftWaitsForVoter
         expr: libraft_awaits_voter == 1
@@ -78,6 +87,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} of {{ $labels.job }} has found a torn write, and waits for the log of {{ $labels.peer }}."
           description: "The label 'peer' names the voter. Start that voter, because it may have the only copy of an acknowledged write. If it is lost for good, or its repair cannot end, run 'raftctl accept-loss'."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftwaitsforvoter
 
       - alert: LibraftNodeAbstains
         expr: libraft_abstaining == 1
@@ -86,6 +96,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} of {{ $labels.job }} has not counted as a full voter for 10 minutes."
           description: "'/explain' of the node gives the reason. If it is receiving a large snapshot, wait. Otherwise, start the nodes that are down."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftnodeabstains
 
       - alert: LibraftNodeStalled
         expr: libraft_stalled == 1
@@ -94,6 +105,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} of {{ $labels.job }} runs, but makes no progress."
           description: "'/explain' of the node names the part that stalls. Repair the disk, the state machine or the network."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftnodestalled
 
       - alert: LibraftClockOff
         expr: libraft_clock_error_seconds != 0
@@ -102,6 +114,7 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} of {{ $labels.job }} is {{ $value }} s from the rest of the cluster."
           description: "Compare the clocks of all members with a true one. Repair NTP. If a majority is ahead, the time of commands jumps for good."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftclockoff
 
       # A rolling restart that changes an option ends earlier.
       - alert: LibraftOptionsDiffer
@@ -111,6 +124,7 @@ groups:
         annotations:
           summary: "The members of {{ $labels.job }} have different values of {{ $labels.option }}."
           description: "'/explain' of the leader, or '/raft/groups' of its host, has both values. Give all members the same one."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftoptionsdiffer
 
       - alert: LibraftOutOfSpace
         expr: libraft_out_of_space == 1
@@ -119,6 +133,7 @@ groups:
         annotations:
           summary: "The volume of {{ $labels.instance }} of {{ $labels.job }} has no room for more commands."
           description: "'libraft_free_bytes' and 'libraft_reserve_bytes' show the room. Enlarge the volume, or remove other files from it. The node resumes by itself."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftoutofspace
 
       # The reserve is smallest just after a snapshot.
       - alert: LibraftSpaceLow
@@ -128,6 +143,7 @@ groups:
         annotations:
           summary: "The volume of {{ $labels.instance }} of {{ $labels.job }} has little more room than its next snapshot needs."
           description: "'libraft_free_bytes' and 'libraft_reserve_bytes' show the room. Enlarge the volume before it is full."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftspacelow
 
       # A certificate that ends soon must also be older than a day, because short-lived ones always end soon.
       - alert: LibraftCertificateExpires
@@ -139,6 +155,7 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} of {{ $labels.job }} expires within a week, or has expired."
           description: "The node warns in its log. Renew it. No restart is needed."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftcertificateexpires
 
       - alert: LibraftFollowerSilent
         expr: libraft_follower_answers == 0
@@ -147,6 +164,7 @@ groups:
         annotations:
           summary: "{{ $labels.follower }} of {{ $labels.job }} does not answer the leader."
           description: "'raftctl explain' says how many more may fail. Start it. If it is lost, replace the node or the host."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftfollowersilent
 
       - alert: LibraftFollowerRelayed
         expr: libraft_follower_relayed == 1
@@ -155,6 +173,7 @@ groups:
         annotations:
           summary: "{{ $labels.follower }} of {{ $labels.job }} answers the leader only through another member."
           description: "'/explain' of the leader names that member. Repair the network between the follower and the leader. Until then, do not stop that member."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftfollowerrelayed
 
       - alert: LibraftFollowerBehind
         expr: >-
@@ -164,7 +183,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.follower }} of {{ $labels.job }} has lagged behind its leader for 10 minutes."
-          description: "'raftctl status' shows how far it is. If it is receiving a large snapshot, wait. Otherwise, look for a slow disk or network on its machine."
+          description: "'raftctl status' shows its position, which does not move until a snapshot transfer is complete. If it is receiving a large snapshot, wait. Otherwise, look for a slow disk or network on its machine."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftfollowerbehind
 
       - alert: LibraftStateMachineBehind
         # A host has no single index. It is behind if it has more to apply than it has applied in a minute.
@@ -176,6 +196,7 @@ groups:
         annotations:
           summary: "The state machine of {{ $labels.instance }} is more than a minute behind the log."
           description: "'libraft_apply_seconds' shows how long each batch takes. Make the slow commands faster."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftstatemachinebehind
 
       - alert: LibraftLeaderUnstable
         # A host adds up the changes of its groups, so its count is divided by their number.
@@ -186,6 +207,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has changed its leader several times in 15 minutes."
           description: "Look for a node that keeps restarting, an overloaded machine or a bad network. If messages take long, use a longer election timeout."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftleaderunstable
 
       - alert: LibraftSlowDisk
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(libraft_write_seconds_bucket[5m]))) > 0.1
@@ -194,6 +216,7 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} needs {{ $value | humanizeDuration }} for some writes."
           description: "Find out which other programs use this disk. Move them away, or replace the disk."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftslowdisk
 
       # The rest is for hosts of many groups. The counts do not say whether the same groups are affected all the time.
       - alert: LibraftGroupsWithoutLeader
@@ -202,7 +225,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} groups on {{ $labels.instance }} of {{ $labels.job }} know no leader, and accept no writes there."
-          description: "'raftctl groups' names them. Start the hosts that are down. If they are lost for good, recover."
+          description: "'raftctl groups' names them. Start the hosts that are down. If all run, check the network between them. If hosts are lost for good, recover."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftgroupswithoutleader
 
       - alert: LibraftGroupsFailed
         expr: libraft_groups_by_state{state="failed"} > 0
@@ -211,6 +235,7 @@ groups:
         annotations:
           summary: "{{ $value }} groups on {{ $labels.instance }} of {{ $labels.job }} have failed."
           description: "'raftctl groups' gives the reasons. Remove the cause, and restart the host."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftgroupsfailed
 
       - alert: LibraftGroupsUnhealthy
         expr: libraft_groups_unhealthy > 0
@@ -219,6 +244,7 @@ groups:
         annotations:
           summary: "{{ $value }} groups on {{ $labels.instance }} of {{ $labels.job }} have a problem."
           description: "'raftctl groups' names each group and its problem. Start the hosts that are down, and replace those that are lost."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftgroupsunhealthy
 
       - alert: LibraftPlacementNoLeader
         expr: max by (job) (libraft_placement_has_leader) == 0
@@ -227,6 +253,7 @@ groups:
         annotations:
           summary: "The placement group of {{ $labels.job }} has no leader, so no group can be created or moved."
           description: "'/ui' of any host names the voters of the placement group. Start them. If most of them are lost for good, recover."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftplacementnoleader
 
       - alert: LibraftReplicasSetAside
         expr: libraft_replicas_set_aside > 0
@@ -234,6 +261,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} has set {{ $value }} replicas aside."
           description: "'raftctl set-aside' says why. Save what you need, and then discard them."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftreplicassetaside
 
       - alert: LibraftStranger
         expr: libraft_stranger > 0
@@ -242,3 +270,4 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} meets {{ $labels.peer }}, which belongs to another cluster with the same id."
           description: "The label 'peer' names the stranger. Choose the side that gives way. Run 'kvserver --give-way' on its nodes, or 'raftctl give-way all' on its hosts."
+          runbook_url: https://git.example.com/libraft/docs/operating/on_call.md#libraftstranger
