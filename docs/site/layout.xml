@@ -46,6 +46,7 @@
       <tab type="user" url="@ref on_call" title="On call"/>
       <tab type="user" url="@ref operations" title="Procedures for nodes"/>
       <tab type="user" url="@ref host_procedures" title="Procedures for hosts"/>
+      <tab type="user" url="@ref host_deployment" title="Deploy hosts"/>
       <tab type="user" url="@ref admin_pages" title="Watch a cluster"/>
       <tab type="user" url="@ref failures" title="Failures"/>
       <tab type="user" url="@ref upgrading" title="Upgrading"/>
@@ -65,7 +66,6 @@
       <tab type="user" url="@ref http_server" title="The HTTP server"/>
       <tab type="user" url="@ref raftctl" title="raftctl"/>
       <tab type="user" url="@ref admin_endpoints" title="Admin endpoints"/>
-      <tab type="user" url="@ref rare_failures" title="Rare failures"/>
       <tab type="user" url="@ref kvserver_details" title="Details of the kvserver"/>
       <tab type="user" url="@ref packages" title="Building and platforms"/>
       <tab type="user" url="@ref compatibility" title="Compatibility"/>
