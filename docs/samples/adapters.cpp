@@ -104,13 +104,11 @@ libraft::Result<libraft::Message> message_in(std::string frame) {
 // end of sample
 
 void cut_a_node_off() {
-  // sample: local network
   libraft::LocalNetwork network;
   auto first = network.endpoint({1});
   auto second = network.endpoint({2});
 
   network.disconnect(libraft::NodeId{1});  // loses all messages from and to node 1
-  // end of sample
 }
 
 }  // namespace

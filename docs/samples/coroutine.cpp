@@ -52,10 +52,8 @@ int main() {
   setup.make_transport = [&network] { return network.endpoint({1}); };
   const auto node = libraft::start_node(setup, std::make_unique<Count>()).value();
 
-  // sample: spawn
   // `context` is an asio::io_context.
   auto count = asio::co_spawn(context, write_and_read(*node), asio::use_future);
   context.run();
-  // end of sample
   return count.get() == "3" ? EXIT_SUCCESS : EXIT_FAILURE;
 }

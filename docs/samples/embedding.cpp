@@ -119,17 +119,13 @@ std::string local_address_of(libraft::RaftNode& node, std::string_view name) {
 }
 // end of sample
 
-// sample: read your own write
 bool is_seen_here(libraft::RaftNode& here, const libraft::Applied& written_elsewhere) {
   return here.wait_applied(written_elsewhere.index, 3s).has_value();
 }
-// end of sample
 
 void asynchronous(libraft::RaftNode& node, asio::thread_pool& pool) {
-  // sample: future
   std::future<libraft::Applied> later = node.async_submit("carol=c:1", asio::use_future);
   std::cout << std::format("entry {}\n", later.get().index);  // get() throws std::system_error on an error
-  // end of sample
 
   // sample: callback
   auto strand = asio::make_strand(pool.get_executor());
@@ -141,14 +137,12 @@ void asynchronous(libraft::RaftNode& node, asio::thread_pool& pool) {
   // end of sample
 }
 
-// sample: status
 void print_status(const libraft::RaftNode& node) {
   const libraft::Status status = node.status();
   std::cout << std::format("{}, {} in term {}, committed {}, applied {}\n", status.state, status.role, status.term,
                            status.commit, status.applied);
   if (status.failure) std::cout << std::format("failed: {}\n", *status.failure);
 }
-// end of sample
 
 bool use_own_components() {
   // sample: create
@@ -179,6 +173,7 @@ int serve(const std::string& folder) {
   const std::vector<libraft::Peer> members{{id, "127.0.0.1:0"}};
   // sample: start
   libraft::NodeSetup setup{.id = id, .folder = folder, .members = members};
+  setup.adjust = [](libraft::NodeOptions& options) { options.cluster = {42}; };  // each cluster has its own id
   // end of sample
   setup.observer = std::make_shared<ConsoleObserver>();
   // sample: start
@@ -198,13 +193,11 @@ int serve(const std::string& folder) {
   is_right = is_right && written && is_seen_here(*node, *written);
   print_status(*node);
 
-  // sample: stop
   const std::error_code error = node->stop({
       .transfer_timeout = 500ms,  // for handing leadership over
       .drain_timeout = 500ms,     // for completing requests in flight
   });
   if (error) std::cerr << error.message() << '\n';
-  // end of sample
   return is_right ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 

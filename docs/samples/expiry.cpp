@@ -33,11 +33,9 @@ struct Lease final : libraft::StateMachine {
   libraft::WallTime until;
   // end of sample
 
-  // sample: query
   libraft::Result<libraft::Bytes> query(std::string_view) override {
     return libraft::Bytes(holder);  // without a look at `until` or a clock
   }
-  // end of sample
 
   std::unique_ptr<libraft::SnapshotTask> begin_snapshot() override {
     return libraft::snapshot_of(libraft::Bytes(std::to_string(until.time_since_epoch().count()) + ' ' + holder));
@@ -53,7 +51,6 @@ struct Lease final : libraft::StateMachine {
 };
 
 bool passes_simulation() {
-  // sample: simulate
   libraft::testkit::Service service;
   service.machine = [] { return std::make_unique<Lease>(); };
   service.command = [](libraft::testkit::Random& random, std::uint64_t number) {
@@ -61,7 +58,6 @@ bool passes_simulation() {
   };
   service.query = [](libraft::testkit::Random&) { return std::string("who holds it?"); };
   service.stamps_commands = libraft::testkit::Stamps::always;
-  // end of sample
   service.memory = libraft::memory_storages;
   const std::vector<std::string> faults{"clock.wall", "process.crash", "request.transfer"};
   const auto report = libraft::testkit::simulate(service, {.seeds = 5, .jobs = 1, .faults = faults, .seconds = 20});

@@ -45,7 +45,6 @@ Copy copy_by_query(libraft::RaftNode& node) {
 }
 // end of sample
 
-// sample: backup
 Copy copy_from_backup(const std::string& path) {
   const libraft::Identity scratch{.cluster = {99}, .node = {1}, .incarnation = {1}};
   auto storage = libraft::memory_storage();
@@ -59,7 +58,6 @@ Copy copy_from_backup(const std::string& path) {
   const auto state = node->query("everything", {.consistency = libraft::Consistency::local});
   return {std::string(state.value().reply.view()), next(info.snapshot.last.index)};
 }
-// end of sample
 
 void save_backup(libraft::RaftNode& node, const std::string& path) {
   libraft::Backup backup = node.backup().value();

@@ -22,7 +22,6 @@ struct Shard final : libraft::StateMachine {
 int serve(const std::string& folder) {
   const libraft::NodeId id{1};
   const std::vector<libraft::Peer> members{{id, "127.0.0.1:0"}};
-  // sample: start
   libraft::HostSetup setup{.id = id, .folder = folder, .members = members};
   setup.make_state_machine = [](libraft::GroupId) { return std::make_unique<Shard>(); };
   const std::unique_ptr<libraft::GroupHost> host = libraft::start_host(setup).value();
@@ -33,7 +32,6 @@ int serve(const std::string& folder) {
   }
   const std::shared_ptr<libraft::RaftNode> node = host->group({2});
   const libraft::Result<libraft::Applied> done = node->submit("add");
-  // end of sample
   return done && !host->remove({{3}}) && !host->stop() ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
@@ -41,8 +39,9 @@ int place(const std::string& folder) {
   const libraft::NodeId id{1};
   const std::vector<libraft::Peer> members{{id, "127.0.0.1:0"}};
   // sample: placement
-  const auto make = [](libraft::GroupId) { return std::make_unique<Shard>(); };
-  auto host = libraft::start_host({.id = id, .folder = folder, .members = members, .make_state_machine = make}).value();
+  libraft::HostSetup setup{.id = id, .folder = folder, .members = members, .cluster = {42}};
+  setup.make_state_machine = [](libraft::GroupId) { return std::make_unique<Shard>(); };
+  const auto host = libraft::start_host(setup).value();
 
   if (std::string reason; host->placement().create_groups({{1}, {2}, {3}}, {}, &reason)) {
     std::cerr << reason << '\n';
@@ -51,13 +50,11 @@ int place(const std::string& folder) {
   const libraft::Result<libraft::Applied> done = host->submit({2}, "add");
   // end of sample
 
-  // sample: recovery
   const libraft::RecoveryPlan plan = host->placement().plan_recovery().value();
   for (const libraft::GroupRecovery& each : plan.groups) {
     std::cout << std::format("group {}, host {}: {}\n", each.group, each.survivor, each.reason);
   }
   const libraft::Result<libraft::RecoveryPlan> recovered = host->placement().recover(plan);
-  // end of sample
   return done && recovered && !host->stop() ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 

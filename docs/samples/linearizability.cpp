@@ -9,7 +9,6 @@ using namespace libraft::testkit;
 namespace {
 
 bool finds_the_stale_read() {
-  // sample: judge
   using Kind = HistoryOperation::Kind;
   using Outcome = HistoryOperation::Outcome;
   const std::vector<HistoryOperation> history{
@@ -19,7 +18,6 @@ bool finds_the_stale_read() {
   };
   const LinearizabilityReport report = check_linearizability(history);
   if (report.verdict == Linearizability::violated) std::cout << report.explanation << '\n';
-  // end of sample
   return report.verdict == Linearizability::violated && report.offending == std::vector<std::size_t>{0, 1, 2};
 }
 

@@ -43,14 +43,12 @@ std::error_code add_voter(libraft::RaftNode& leader, const libraft::Peer& newcom
 }
 // end of sample
 
-// sample: remove
 std::error_code remove_voter(libraft::RaftNode& leader, libraft::NodeId id) {
   const libraft::Status now = leader.status();
   libraft::Membership goal{now.configuration.voters, now.configuration.learners};
   std::erase_if(goal.voters, [id](const libraft::Peer& peer) { return peer.id == id; });
   return leader.change_membership(goal, {.only_after = now.configuration_at});
 }
-// end of sample
 
 // Runs the node in this process. LocalNetwork ignores the addresses.
 std::unique_ptr<libraft::RaftNode> start(libraft::NodeSetup setup, const libraft::LocalNetwork& network) {
@@ -66,10 +64,8 @@ int main() {
   const auto one = start({.id = {1}, .members = {{{1}, "10.0.0.1:7000"}}}, network);
   if (!one->wait_leader(10s) || !one->submit("a")) return 1;
 
-  // sample: newcomer
   libraft::NodeSetup waiting{.id = {2}, .folder = "data", .members = {{{2}, "10.0.0.2:7000"}}};
   waiting.adjust = [](libraft::NodeOptions& options) { options.bootstrap.reset(); };
-  // end of sample
   const auto two = start(waiting, network);
   if (const auto error = add_voter(*one, waiting.members.front())) throw std::system_error(error);
   if (const auto error = remove_voter(*one, {1})) throw std::system_error(error);

@@ -5,11 +5,7 @@
 
 int main() {
   libraft::NodeSetup setup;
-  // sample: json storage
   setup.make_storage = [] { return libraft::json_storage("data/node-1"); };
-  // end of sample
-  // sample: http transport
   setup.make_transport = [] { return libraft::http_transport({.listen = "127.0.0.1:7000"}); };
-  // end of sample
   return setup.make_storage() && setup.make_transport() ? 0 : 1;
 }

@@ -26,7 +26,6 @@ using libraft::testkit::SimulationOptions;
 
 namespace {
 
-// sample: state
 struct Note {
   std::uint64_t version = 0;  // the index of the entry that wrote it
   std::string text;
@@ -36,7 +35,6 @@ struct Note {
 
 // A note in this map never changes. A new text creates a new note, so a snapshot can share the old ones.
 using Notes = std::map<std::string, std::shared_ptr<const Note>, std::less<>>;
-// end of sample
 
 // sample: task
 class NotesSnapshot final : public libraft::SnapshotTask {
@@ -60,7 +58,6 @@ class NotesSnapshot final : public libraft::SnapshotTask {
 };
 // end of sample
 
-// sample: large
 class PairsSnapshot final : public libraft::SnapshotTask {
  public:
   explicit PairsSnapshot(libraft::CopyOnWriteMap::View pairs) : pairs_(std::move(pairs)) {}
@@ -77,9 +74,7 @@ class PairsSnapshot final : public libraft::SnapshotTask {
  private:
   libraft::CopyOnWriteMap::View pairs_;
 };
-// end of sample
 
-// sample: scan
 std::vector<std::string> keys_with_prefix(const libraft::CopyOnWriteMap& map, std::string_view prefix) {
   std::vector<std::string> keys;
   for (const auto& [key, value] : std::ranges::subrange(map.lower_bound(prefix), map.end())) {
@@ -88,7 +83,6 @@ std::vector<std::string> keys_with_prefix(const libraft::CopyOnWriteMap& map, st
   }
   return keys;
 }
-// end of sample
 
 class NoteKeeper final : public libraft::StateMachine {
  public:
@@ -117,20 +111,17 @@ class NoteKeeper final : public libraft::StateMachine {
   }
   // end of sample
 
-  // sample: query
   libraft::Result<libraft::Bytes> query(std::string_view name) override {
     if (name.empty()) return libraft::errc::bad_query;
     const auto found = notes_.find(name);
     if (found == notes_.end()) return libraft::Bytes();
     return libraft::Bytes(std::to_string(found->second->version) + ' ' + found->second->text);
   }
-  // end of sample
 
   // sample: begin snapshot
   std::unique_ptr<libraft::SnapshotTask> begin_snapshot() override { return std::make_unique<NotesSnapshot>(notes_); }
   // end of sample
 
-  // sample: restore
   std::error_code restore(libraft::SnapshotReader& snapshot) override {
     notes_.clear();
     libraft::SnapshotScanner from(snapshot);
@@ -153,7 +144,6 @@ class NoteKeeper final : public libraft::StateMachine {
     }
     return {};
   }
-  // end of sample
 
   [[nodiscard]] bool holds_the_same_as(const NoteKeeper& other) const {
     const auto same = [](const auto& a, const auto& b) { return a.first == b.first && *a.second == *b.second; };
@@ -278,7 +268,6 @@ bool saves_the_captured_pairs() {
   return libraft::read_all(snapshot, 100).value().view() == "pairs 1\n1 3\naold";
 }
 
-// sample: simulation
 bool ends_equal(std::uint64_t seed) {
   SimulationOptions options;
   options.seed = seed;
@@ -319,7 +308,6 @@ bool ends_equal(std::uint64_t seed) {
   return cluster.run_until(is_settled, 60s) && stored > 100 && keepers[{1}]->holds_the_same_as(*keepers[{2}]) &&
          keepers[{1}]->holds_the_same_as(*keepers[{3}]);
 }
-// end of sample
 
 // A state machine that keeps its state on disk itself writes each event once, although nodes crash.
 bool writes_each_event_once() {

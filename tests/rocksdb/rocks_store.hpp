@@ -66,7 +66,6 @@ class RocksStore final : public libraft::StateMachine, private libraft::DurableS
   }
   // end of sample
 
-  // sample: files
   std::error_code capture_files(const std::string& folder) override {
     rocksdb::Checkpoint* made = nullptr;
     demand(rocksdb::Checkpoint::Create(database_.get(), &made));
@@ -84,7 +83,6 @@ class RocksStore final : public libraft::StateMachine, private libraft::DurableS
     write(nothing, snapshot.last.index);
     return {};
   }
-  // end of sample
 
   /// Returns the memory of the writes that RocksDB has not flushed. Do not call it beside a restore.
   [[nodiscard]] std::uint64_t memtable_bytes() const {

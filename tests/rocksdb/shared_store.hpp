@@ -19,7 +19,6 @@
 /// The keys of group 7 begin with "7/". "7/" itself has the applied index, and "7/:" precedes the keys of users.
 class SharedStore final : public libraft::StateMachine {
  public:
-  // sample: open
   SharedStore(rocksdb::DB& database, libraft::GroupId group) : database_(database), group_(group) {
     if (stored_index() == libraft::LogIndex{}) erase(database, group);  // a crash may have cut a restore short
   }
@@ -30,7 +29,6 @@ class SharedStore final : public libraft::StateMachine {
     demand(changes.DeleteRange(prefix_of(group), end_of(group)));
     write(database, changes, true);
   }
-  // end of sample
 
   void apply(libraft::ApplyBatch& batch) override {
     rocksdb::WriteBatch changes;
@@ -45,7 +43,6 @@ class SharedStore final : public libraft::StateMachine {
   }
   std::unique_ptr<libraft::SnapshotTask> begin_snapshot() override { return std::make_unique<Scan>(database_, group_); }
 
-  // sample: restore
   std::error_code restore(libraft::SnapshotReader& snapshot) override {
     erase(database_, group_);
     rocksdb::WriteBatch changes;
@@ -59,7 +56,6 @@ class SharedStore final : public libraft::StateMachine {
     write(database_, changes, true);
     return {};
   }
-  // end of sample
 
  private:
   static constexpr std::size_t kBatchBytes = 1u << 20;
