@@ -8,9 +8,15 @@ shopt -s extglob
 sources=(examples/kvserver/api/*.cpp libraft/http/src/http/!(error_reply).cpp libraft/http/src/http/tls/*.cpp
   libraft/admin/src/admin/*.cpp)
 
-# Lines "STATUS CODE" from the table of errors.
-documented=$(awk -F'|' '/^\| [0-9]+ \| `[a-z_]+` \|/ { gsub(/[ `]/, ""); print $2, $3 }' \
-  docs/reference/{kvserver_details,admin_endpoints,http_server}.md)
+# Prints a line "STATUS CODE" for each code in the tables of errors. A row may list several.
+codes_in() {
+  awk -F'|' '/^\| [45][0-9][0-9] \| `[a-z_]+`/ {
+    gsub(/ /, "", $2); gsub(/[ `]/, "", $3)
+    for (i = split($3, words, ","); i > 0; i--) print $2, words[i]
+  }' "$@"
+}
+
+documented=$(codes_in docs/reference/{kvserver_details,admin_endpoints,http_server}.md)
 written=$(grep -ohE 'error_reply\([0-9]+, "[a-z_]+"' "${sources[@]}" | sed -E 's/error_reply\(([0-9]+), "(.*)"/\1 \2/')
 
 failures=0
@@ -28,11 +34,8 @@ while read -r twice; do
   complain "the documents list $twice twice"
 done < <(sort <<<"$documented" | uniq -d | grep -vx '400 bad_consistency') # of a read, and of a backup
 
-# The error codes of the Raft port. A row may list several.
-of_raft_port=$(awk -F'|' '/^\| [45][0-9][0-9] \| `[a-z_]+`/ {
-    gsub(/ /, "", $2); gsub(/[ `]/, "", $3)
-    for (i = split($3, words, ","); i > 0; i--) print $2, words[i]
-  }' docs/internals/formats.md | sort)
+# The error codes of the Raft port.
+of_raft_port=$(codes_in docs/internals/formats.md | sort)
 of_transport=$({
   grep -ohE 'error_reply\([0-9]+, "[a-z_]+"' libraft/readable/src/http_transport/*.cpp | sed -E 's/error_reply\(([0-9]+), "(.*)"/\1 \2/'
   grep -ohE 'word = "[a-z_]+"' libraft/readable/src/http_transport/*.cpp | sed -E 's/.*"(.*)"/400 \1/'
