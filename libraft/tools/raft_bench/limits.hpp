@@ -18,8 +18,9 @@ struct Latency {
 /// commands in flight as one batch, into a file that was full before, and does nothing else.
 [[nodiscard]] double measure_disk(const Settings& settings, double seconds);
 
-/// Returns the commands a second that a replicator without Raft commits. It sends all commands in flight as one batch
-/// to the followers, writes it too, and waits until a majority has it. The next batch begins at once.
+/// Returns the commands a second that a replicator without Raft commits. It gives each command a checksum, sends all
+/// commands in flight as one batch to the followers, writes it too, and waits until a majority has it. The next batch
+/// begins at once. Each write has its own pages, in a file that was full before.
 [[nodiscard]] double measure_replicator(const Settings& settings, double seconds);
 
 }  // namespace libraft::bench
