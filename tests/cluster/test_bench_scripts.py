@@ -37,3 +37,16 @@ def test_bench_latency_reports_an_overload_and_the_plot_leaves_it_out(shell):
     assert len(ElementTree.parse(shell.cwd / "plot.svg").findall("{*}circle")) == 4
     assert "a process failed" in shell.run("scripts/bench-latency.sh", "--rates", 13, status=1)
     assert "cannot draw calls" in shell.run("scripts/plot-performance.py", "calls", "plot.svg", status=1)
+
+
+def test_bench_vs_dqlite_alternates_the_libraries_and_divides_their_rates(shell):
+    use_stub(shell)
+    peer = shell.cwd / "peer"
+    peer.write_text("""#!/bin/sh\necho peer >>calls\necho '{"ops_per_s":1600,"p99_us":3000}'\n""")
+    peer.chmod(0o755)
+    shell.env["DQLITE_RAFT_BENCH"] = str(peer)
+    lines = shell.run("scripts/bench-vs-dqlite.sh", "--rounds", 2, "--windows", 64).splitlines()
+    assert lines[-1].split() == "64 4000 1600 2.50 2.0 3.0".split()
+    assert [call == "peer" for call in (shell.cwd / "calls").read_text().splitlines()] == [False, True, True, False]
+    peer.write_text("#!/bin/sh\nexit 1\n")
+    assert "dqlite failed" in shell.run("scripts/bench-vs-dqlite.sh", "--windows", 1, status=1)
