@@ -30,6 +30,20 @@ struct Job {
   ~Job() = default;
 };
 
+/// A Job that calls a member function. `kOnException` runs in the catch block if that throws.
+template <class Owner, void (Owner::*kFunction)(), void (Owner::*kOnException)()>
+struct MemberJob final : Job {
+  explicit MemberJob(Owner& object) : owner(object) {}
+  void run() noexcept override {
+    try {
+      (owner.*kFunction)();
+    } catch (...) {
+      (owner.*kOnException)();
+    }
+  }
+  Owner& owner;
+};
+
 /// The clock, the timer and the lanes of one node.
 struct Runtime {
   virtual ~Runtime() = default;

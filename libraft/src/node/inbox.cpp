@@ -23,7 +23,7 @@ std::size_t charged_bytes(const Message& message) {
 /// Refused requests can be many, so they do not keep their payload.
 void drop_payload(Request& request) {
   if (auto* proposal = std::get_if<ProposeRequest>(&request)) proposal->command = Bytes();
-  if (auto* submission = std::get_if<SubmitRequest>(&request)) submission->call.command = Bytes();
+  if (auto* submission = std::get_if<CallRequest>(&request)) submission->call.data = Bytes();
   if (auto* query = std::get_if<QueryRequest>(&request)) query->query = std::string();
 }
 
@@ -32,22 +32,21 @@ void drop_payload(Request& request) {
 std::size_t charged_bytes(const Request& request) {
   std::size_t bytes = kEntryOverheadBytes;
   if (const auto* proposal = std::get_if<ProposeRequest>(&request)) bytes += proposal->command.size();
-  if (const auto* submission = std::get_if<SubmitRequest>(&request)) bytes += submission->call.command.size();
+  if (const auto* submission = std::get_if<CallRequest>(&request)) bytes += submission->call.data.size();
   if (const auto* query = std::get_if<QueryRequest>(&request)) bytes += query->query.size();
   return bytes;
 }
 
 bool must_not_be_refused(const Request& request) {
-  if (const auto* submission = std::get_if<SubmitRequest>(&request)) return submission->call.waits_for_room();
-  return is_one_of<StartRequest, StopRequest, AbortRequest, PlacementRequest, OptionsRequest, PauseRequest,
-                   AcceptLossRequest>(request);
+  if (const auto* any = std::get_if<CallRequest>(&request)) return any->client || any->call.waits_for_room();
+  return is_one_of<ControlRequest>(request);
 }
 
 void Inbox::receive(std::span<Message> messages) {
   for (Message& message : messages) {
     const std::size_t bytes = charged_bytes(message);
     Delivery delivery(std::move(message));
-    if (!deliveries_.put(delivery, bytes)) dropped_.fetch_add(1, std::memory_order_relaxed);
+    if (!deliveries_.try_put(delivery, bytes)) dropped_.fetch_add(1, std::memory_order_relaxed);
   }
   wake();
 }
@@ -55,25 +54,30 @@ void Inbox::receive(std::span<Message> messages) {
 void Inbox::peer_changed(NodeId peer, PeerEvent event) {
   Delivery delivery(PeerNotice{peer, event});
   // These are hints: losing one costs only time.
-  if (deliveries_.put(delivery, sizeof(PeerNotice))) wake();
+  if (deliveries_.try_put(delivery, sizeof(PeerNotice)).begins_turn) wake();
 }
 
 void Inbox::log(LogLevel level, std::string_view line) {
   if (logger_ && logger_->is_enabled(level)) logger_->log(level, base::printable(line));
 }
 
-void Inbox::put(Request&& request, Source source) {
+void Inbox::put(Request&& request) {
+  std::visit([this](const auto& any) { any.done.tell_cancellation_to(cancellations_); }, request);
   const std::size_t bytes = charged_bytes(request);
-  IncomingRequest incoming{std::move(request), {}, source};
+  IncomingRequest incoming{std::move(request), {}};
+  base::Mailbox<IncomingRequest>::Receipt receipt;
   if (must_not_be_refused(incoming.request)) {
-    requests_.put_always(std::move(incoming));
-  } else if ((share_ != nullptr && !share_->charge(incoming.request)) || !requests_.put(incoming, bytes)) {
-    // Its completion must not run inside this call, so the protocol lane ends it.
-    incoming.refused = errc::overloaded;
-    drop_payload(incoming.request);
-    requests_.put_always(std::move(incoming));
+    receipt = requests_.put(std::move(incoming));
+  } else {
+    if (!share_ || share_->charge(incoming.request)) receipt = requests_.try_put(incoming, bytes);
+    if (!receipt) {
+      // Its completion must not run inside this call, so the protocol lane ends it.
+      incoming.refused = errc::overloaded;
+      drop_payload(incoming.request);
+      receipt = requests_.put(std::move(incoming));
+    }
   }
-  wake();
+  if (receipt.begins_turn) wake();
 }
 
 void Inbox::wake() {

@@ -49,8 +49,8 @@ Placer::Placer(Setup setup, Runtime& runtime, task::TaskGroup& tasks, Host& host
       tasks_(tasks),
       host_(host),
       channel_(channel),
-      postbox_(std::make_shared<routing::Postbox<Input>>(runtime, posted_job_)),
-      map_(std::make_shared<SharedMap>([postbox = postbox_] { postbox->put(MapChanged{}); })),
+      mailbox_(std::make_shared<base::Mailbox<Input>>(runtime, posted_job_)),
+      map_(std::make_shared<SharedMap>([mailbox = mailbox_] { mailbox->put(MapChanged{}); })),
       agent_(setup_.self, kDownTimeouts * timeout_, setup_.replace_after),
       watch_({timeout_, kDownTimeouts * timeout_, setup_.replace_after}),
       greeted_(setup_.self.host) {}  // otherwise, all hosts would greet the same ones at the same time
@@ -58,7 +58,7 @@ Placer::Placer(Setup setup, Runtime& runtime, task::TaskGroup& tasks, Host& host
 // Any thread.
 
 void Placer::start() {
-  if (is_in_use()) postbox_->put(MapChanged{});
+  if (is_in_use()) mailbox_->put(MapChanged{});
 }
 
 void Placer::on_groups_opened() {
@@ -91,33 +91,32 @@ void Placer::hold_log(GroupId group, LogIndex from) {
   const auto is_first = [group](const ClusterMap& map) {
     return map.find(group) != nullptr && map.find(group)->held_from == LogIndex{};
   };
-  if (map_->read(is_first)) postbox_->put(MapChanged{});
+  if (map_->read(is_first)) mailbox_->put(MapChanged{});
 }
 
 void Placer::ask(Asked asked) {
   ++operations_open_;
   Input input(std::move(asked));
-  if (postbox_->put(std::move(input))) return;
+  if (mailbox_->put(std::move(input))) return;
   --operations_open_;
-  // NOLINTNEXTLINE(bugprone-use-after-move): the postbox has not taken it
+  // NOLINTNEXTLINE(bugprone-use-after-move): the mailbox has not taken it
   std::get<Asked>(input).done(failed(errc::stopped, "the host has stopped"));
 }
 
 void Placer::close() {
-  postbox_->put(Closed{});
-  postbox_->close();
+  mailbox_->put_last(Closed{});
 }
 
 void Placer::take(const Routing& route, bool is_request, host_rpc::Hello&& hello) {
-  postbox_->put(Greeted{route, is_request, std::move(hello)});
+  mailbox_->put(Greeted{route, is_request, std::move(hello)});
 }
 
 void Placer::take(const Routing& route, bool is_request, host_rpc::Standing&& standing) {
-  postbox_->put(Confronted{route, is_request, std::move(standing)});
+  mailbox_->put(Confronted{route, is_request, std::move(standing)});
 }
 
 void Placer::take(const routing::Hosts& hosts) {
-  postbox_->put(hosts);
+  mailbox_->put(hosts);
 }
 
 routing::Whereabouts Placer::whereabouts(GroupId group) const {
@@ -152,7 +151,7 @@ std::uint32_t Placer::known_cluster_version(const Configuration& first) const {
 // Inputs.
 
 void Placer::on_posted() {
-  postbox_->take(taken_);
+  mailbox_->take(taken_);
   for (Input& input : taken_) handle(input);
   taken_.clear();
   arm();
@@ -161,7 +160,7 @@ void Placer::on_posted() {
 /// Nothing tells how far the round has come, so the placer ends as at a stop. The groups go on.
 void Placer::on_exception() {
   host_.log(LogLevel::error, "the placement has failed. Restart this host: " + node::failure_by_exception().reason);
-  postbox_->close();
+  mailbox_->close();
   for (Input& input : std::exchange(taken_, {})) {
     if (auto* const asked = std::get_if<Asked>(&input); asked != nullptr && asked->done)
       asked_.push_back(std::move(*asked));
@@ -257,7 +256,7 @@ void Placer::begin_round() {
   const bool reads = life_.serves() && host_.visit(routing::kPlacementGroup, [&](node::Node& node) {
     node.read_index(options,
                     detail::make_completion<std::error_code, LogIndex>(
-                        [postbox = postbox_](std::error_code error, LogIndex) { postbox->put(MapRead{error}); }));
+                        [mailbox = mailbox_](std::error_code error, LogIndex) { mailbox->put(MapRead{error}); }));
   });
   if (!reads) on_read(errc::stopped);
 }
@@ -288,7 +287,7 @@ void Placer::begin_work() {
   for (const auto& [host, is_reachable] : hosts_) {
     if (!is_reachable) round_->unreachable.insert(host);
   }
-  const auto on_done = [postbox = postbox_](Expected<> done) { postbox->put(Worked{std::move(done)}); };
+  const auto on_done = [mailbox = mailbox_](Expected<> done) { mailbox->put(Worked{std::move(done)}); };
   tasks_.spawn(work(), on_done, [on_done] { on_done(std::unexpected(node::failure_by_exception())); });
 }
 
@@ -448,12 +447,12 @@ void Placer::carry_out(Steps& steps) {
   const auto begin = [this](GroupId group, const std::function<void(node::Node&)>& step) {
     if (host_.visit(group, step)) ++round_->steps_open;
   };
-  const auto on_ended = [postbox = postbox_](std::error_code, auto&&...) { postbox->put(StepEnded{}); };
+  const auto on_ended = [mailbox = mailbox_](std::error_code, auto&&...) { mailbox->put(StepEnded{}); };
   for (const GroupId group : steps.confirmations) {
     ReadOptions options;
     options.timeout = timeout_;
-    const auto on_read = [postbox = postbox_, group](std::error_code error, LogIndex) {
-      postbox->put(StepEnded{error ? GroupId{} : group});
+    const auto on_read = [mailbox = mailbox_, group](std::error_code error, LogIndex) {
+      mailbox->put(StepEnded{error ? GroupId{} : group});
     };
     begin(group, [&](node::Node& node) {
       node.read_index(options, detail::make_completion<std::error_code, LogIndex>(on_read));

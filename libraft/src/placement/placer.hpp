@@ -5,6 +5,7 @@
 // also one that is new or has lost its disk. Until then, a host has no such node, and sends nothing.
 #pragma once
 
+#include "base/mailbox.hpp"
 #include "base/runtime.hpp"
 #include "placement/agent.hpp"
 #include "placement/host.hpp"
@@ -14,7 +15,6 @@
 #include "placement/planner/host_watch.hpp"
 #include "placement/reports.hpp"
 #include "routing/channel.hpp"
-#include "routing/postbox.hpp"
 #include "routing/router.hpp"
 #include "task/task_group.hpp"
 
@@ -61,7 +61,7 @@ class LIBRAFT_EXPORT Placer {
 
   Placer(Setup setup, Runtime& runtime, task::TaskGroup& tasks, Host& host, routing::Channel& channel);
   /// Call close() first, and let the runtime run dry.
-  ~Placer() { postbox_->close(); }
+  ~Placer() { mailbox_->close(); }
   Placer(const Placer&) = delete;
   Placer& operator=(const Placer&) = delete;
 
@@ -199,9 +199,9 @@ class LIBRAFT_EXPORT Placer {
   task::TaskGroup& tasks_;
   Host& host_;
   routing::Channel& channel_;
-  routing::MemberJob<Placer, &Placer::on_posted, &Placer::on_exception> posted_job_{*this};
-  routing::MemberJob<Placer, &Placer::on_timer, &Placer::on_exception> timer_job_{*this};
-  const std::shared_ptr<routing::Postbox<Input>> postbox_;
+  MemberJob<Placer, &Placer::on_posted, &Placer::on_exception> posted_job_{*this};
+  MemberJob<Placer, &Placer::on_timer, &Placer::on_exception> timer_job_{*this};
+  const std::shared_ptr<base::Mailbox<Input>> mailbox_;
   const std::shared_ptr<SharedMap> map_;
   Life life_{setup_.start};
   std::atomic<Life::Stage> stage_{life_.stage()};  // for other threads

@@ -30,11 +30,11 @@ AsioRuntime::AsioRuntime(const Executors& executors, const std::shared_ptr<Logge
       is_background_given_(executors.background),
       is_any_given_(executors.protocol || executors.storage || executors.reads || executors.apply ||
                     executors.background),
-      protocol_(std::make_shared<LaneQueue>(executors.protocol, pool_.get(), nullptr)),
-      lanes_{std::make_shared<LaneQueue>(executors.storage, pool_.get(), protocol_),
-             std::make_shared<LaneQueue>(executors.reads, pool_.get(), protocol_),
-             std::make_shared<LaneQueue>(executors.apply, pool_.get(), protocol_),
-             std::make_shared<LaneQueue>(executors.background, pool_.get(), protocol_)},
+      protocol_(std::make_shared<AsioLane>(executors.protocol, pool_.get(), nullptr)),
+      lanes_{std::make_shared<AsioLane>(executors.storage, pool_.get(), protocol_),
+             std::make_shared<AsioLane>(executors.reads, pool_.get(), protocol_),
+             std::make_shared<AsioLane>(executors.apply, pool_.get(), protocol_),
+             std::make_shared<AsioLane>(executors.background, pool_.get(), protocol_)},
       timer_(std::make_shared<LaneTimer>(protocol_->executor())) {
   if (pool_) pool_->report_to(logger);
 }

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/runtime.hpp"
-#include "runtime/lane_queue.hpp"
+#include "runtime/asio_lane.hpp"
 #include "runtime/lane_timer.hpp"
 #include "runtime/node_runtime.hpp"
 #include "threads/thread_pool.hpp"
@@ -64,8 +64,8 @@ class AsioRuntime final : public NodeRuntime {
   const bool is_any_given_;
   std::once_flag executor_shared_;
   std::optional<threads::ThreadPool::Unwatched> work_of_user_;  // from the first call of executor_for_user() on
-  const std::shared_ptr<LaneQueue> protocol_;
-  const std::array<std::shared_ptr<LaneQueue>, kLaneCount> lanes_;  // in the order of Lane
+  const std::shared_ptr<AsioLane> protocol_;
+  const std::array<std::shared_ptr<AsioLane>, kLaneCount> lanes_;  // in the order of Lane
   const std::shared_ptr<LaneTimer> timer_;
   std::optional<threads::Watchdog> watchdog_;
   bool is_timer_closed_ = false;

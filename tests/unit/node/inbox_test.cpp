@@ -93,7 +93,7 @@ TEST_CASE("the inbox also limits bytes, but an empty inbox accepts an item of an
 TEST_CASE_METHOD(InboxFixture, "start and stop are never refused") {
   for (int i = 0; i < 5; ++i) propose(1);
   auto [done, outcome] = make_plain_request();
-  inbox.put(node::StopRequest{StopOptions(), std::move(done)});
+  inbox.put(node::ControlRequest{std::move(done)});
   const auto taken = requests();
   REQUIRE(taken.size() == 6);
   CHECK(!taken[5].refused);

@@ -1,9 +1,10 @@
-// LaneQueue: runs jobs and handlers on an executor, one at a time and in order.
+// AsioLane: runs jobs and handlers on an executor, one at a time and in order.
 //
 // Waking an executor is expensive, so everything that is pushed while a batch runs becomes the next batch. A thread of
 // the library's own pool runs the lanes that it wakes itself, as soon as its current lane has a pause.
 #pragma once
 
+#include "base/mailbox.hpp"
 #include "base/runtime.hpp"
 #include "platform/condition.hpp"
 #include "threads/relief_policy.hpp"
@@ -16,7 +17,6 @@
 
 #include <cstddef>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -35,17 +35,21 @@ struct Work {
   detail::ReadyHandler* handler = nullptr;
 };
 
-/// Invariant: a batch is scheduled on the executor exactly while work waits or a batch runs.
-class LaneQueue : public std::enable_shared_from_this<LaneQueue> {
+/// Invariant: a batch is scheduled on the executor exactly while the mailbox has a turn.
+class AsioLane : public std::enable_shared_from_this<AsioLane> {
  public:
   /// Runs on `given`, or on `pool` if `given` is empty. Finished jobs return to `protocol`, which is null for the
   /// protocol lane.
-  LaneQueue(const asio::any_io_executor& given, threads::ThreadPool* pool, std::shared_ptr<LaneQueue> protocol);
+  AsioLane(const asio::any_io_executor& given, threads::ThreadPool* pool, std::shared_ptr<AsioLane> protocol);
 
   /// Any thread.
-  void push(Work work) { add(work, false); }
+  void push(Work work) {
+    if (waiting_.put(Work(work)).begins_turn) schedule();
+  }
   /// The lane ignores all work after this one, so it never uses its executor again.
-  void push_last(Work work) { add(work, true); }
+  void push_last(Work work) {
+    if (waiting_.put_last(Work(work)).begins_turn) schedule();
+  }
   /// Blocks until no work waits or runs. Do not call it on this lane.
   void wait_idle();
   /// Returns false if that takes longer than `limit`.
@@ -57,7 +61,6 @@ class LaneQueue : public std::enable_shared_from_this<LaneQueue> {
  private:
   using PoolExecutor = threads::ThreadPool::Executor;
 
-  void add(Work work, bool is_last);
   void schedule();
   void enqueue();
   void run_batch();
@@ -69,20 +72,16 @@ class LaneQueue : public std::enable_shared_from_this<LaneQueue> {
   // On the pool, only the protocol lane needs a strand, because it shares its executor with the timer and the user.
   const std::optional<asio::strand<PoolExecutor>> strand_;
   const asio::any_io_executor executor_;  // empty for the other lanes on the pool
-  const std::shared_ptr<LaneQueue> protocol_;
+  const std::shared_ptr<AsioLane> protocol_;
 
-  // By mutex_.
-  std::mutex mutex_;
+  base::Mailbox<Work> waiting_;
   platform::Condition became_idle_;
-  std::vector<Work> waiting_;
-  bool is_scheduled_ = false;
-  bool has_ended_ = false;
 
   // By the batch that runs.
   std::vector<Work> batch_;
   std::size_t batch_next_ = 0;
 
-  // By the thread that has set `is_scheduled_`, then by the batch.
+  // By the thread that has begun the turn, then by the batch.
   threads::ReliefPolicy relief_;
 };
 

@@ -1,4 +1,4 @@
-#include "runtime/lane_queue.hpp"
+#include "runtime/asio_lane.hpp"
 
 #include <asio/post.hpp>
 #include <asio/strand.hpp>
@@ -15,7 +15,7 @@ using threads::Relief;
 using threads::ThreadPool;
 
 /// The lane whose job the calling thread runs. The protocol lane does not set it.
-thread_local const LaneQueue* lane_of_job = nullptr;
+thread_local const AsioLane* lane_of_job = nullptr;
 
 /// True if `executor` is a strand of the user's executor, and the calling thread runs it. Asio does not check the type.
 bool is_within(const asio::any_io_executor& executor) {
@@ -41,7 +41,7 @@ void call(const Work& work) {
 
 }  // namespace
 
-LaneQueue::LaneQueue(const asio::any_io_executor& given, ThreadPool* pool, std::shared_ptr<LaneQueue> protocol)
+AsioLane::AsioLane(const asio::any_io_executor& given, ThreadPool* pool, std::shared_ptr<AsioLane> protocol)
     : pool_(given ? nullptr : pool),
       strand_(given || protocol ? std::nullopt : std::optional(asio::make_strand(pool->executor()))),
       executor_(given     ? asio::any_io_executor(asio::make_strand(given))
@@ -49,40 +49,27 @@ LaneQueue::LaneQueue(const asio::any_io_executor& given, ThreadPool* pool, std::
                           : asio::any_io_executor()),
       protocol_(std::move(protocol)) {}
 
-void LaneQueue::add(Work work, bool is_last) {
-  {
-    const std::lock_guard lock(mutex_);
-    if (has_ended_) return;
-    has_ended_ = is_last;
-    waiting_.push_back(work);
-    if (is_scheduled_) return;
-    is_scheduled_ = true;
-  }
-  schedule();
+void AsioLane::wait_idle() {
+  waiting_.wait_idle([this](auto& lock, const auto& is_idle) { became_idle_.wait(lock, is_idle); });
 }
 
-void LaneQueue::wait_idle() {
-  std::unique_lock lock(mutex_);
-  became_idle_.wait(lock, [this] { return !is_scheduled_; });
+bool AsioLane::wait_idle_for(Duration limit) {
+  return waiting_.wait_idle(
+      [&](auto& lock, const auto& is_idle) { return became_idle_.timed_wait(lock, limit, is_idle); });
 }
 
-bool LaneQueue::wait_idle_for(Duration limit) {
-  std::unique_lock lock(mutex_);
-  return became_idle_.timed_wait(lock, limit, [this] { return !is_scheduled_; });
-}
-
-bool LaneQueue::is_here() const {
+bool AsioLane::is_here() const {
   if (lane_of_job == this) return true;
   return pool_ != nullptr ? strand_ && strand_->running_in_this_thread() : is_within(executor_);
 }
 
-void LaneQueue::schedule() {
+void AsioLane::schedule() {
   if (pool_ != nullptr) relief_.on_scheduled(pool_->activity());
   enqueue();
 }
 
 // The function keeps the lane alive, because the user's executor may destroy it after the node.
-void LaneQueue::enqueue() {
+void AsioLane::enqueue() {
   auto next = [self = shared_from_this()] { self->protocol_ ? self->run_job() : self->run_batch(); };
   if (strand_) return pool_->schedule(*strand_, std::move(next));
   if (pool_ != nullptr) return pool_->schedule(pool_->executor(), std::move(next));
@@ -90,7 +77,7 @@ void LaneQueue::enqueue() {
 }
 
 // The protocol lane. Each call runs one batch, so that others can use the executor in between.
-void LaneQueue::run_batch() {
+void AsioLane::run_batch() {
   begin_batch();
   try {
     while (batch_next_ < batch_.size()) call(batch_[batch_next_++]);
@@ -102,7 +89,7 @@ void LaneQueue::run_batch() {
 }
 
 // The other lanes. Each call runs one job, because the next job may block and must not delay the result of this one.
-void LaneQueue::run_job() {
+void AsioLane::run_job() {
   const std::optional<Relief> relief = pool_ != nullptr ? relief_.choose(pool_->activity()) : Relief::at_once;
   if (!relief) return pool_->schedule(pool_->executor(), [self = shared_from_this()] { self->run_job(); });
   begin_batch();
@@ -110,7 +97,7 @@ void LaneQueue::run_job() {
   {
     const ThreadPool::Blocking blocking(*relief);
     const auto begin = std::chrono::steady_clock::now();
-    const LaneQueue* const outer = std::exchange(lane_of_job, this);
+    const AsioLane* const outer = std::exchange(lane_of_job, this);
     call(work);
     lane_of_job = outer;
     relief_.on_finished(std::chrono::steady_clock::now() - begin);
@@ -120,24 +107,15 @@ void LaneQueue::run_job() {
 }
 
 /// Takes the work that waits, unless a part of the last batch is left.
-void LaneQueue::begin_batch() {
+void AsioLane::begin_batch() {
   if (batch_next_ < batch_.size()) return;
   batch_.clear();
   batch_next_ = 0;
-  const std::lock_guard lock(mutex_);
-  batch_.swap(waiting_);
+  waiting_.take_within_turn(batch_);
 }
 
-void LaneQueue::end_batch() {
-  {
-    const std::lock_guard lock(mutex_);
-    if (batch_next_ == batch_.size() && waiting_.empty()) {
-      is_scheduled_ = false;
-      became_idle_.notify_all();
-      return;
-    }
-  }
-  schedule();
+void AsioLane::end_batch() {
+  batch_next_ == batch_.size() && waiting_.end_turn() ? became_idle_.notify_all() : schedule();
 }
 
 }  // namespace libraft::runtime
