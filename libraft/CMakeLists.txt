@@ -88,8 +88,8 @@ else()
 endif()
 libraft_library(libraft OUTPUT_NAME raft-cpp EXPORT_NAME libraft
   DIRS protocol protocol/agreement protocol/recovery protocol/sessions
-       node node/apply node/budget node/space node/client node/feed node/health node/lanes node/log node/recovery
-       node/snapshot node/state ${LIBRAFT_PLATFORM_DIRS} task routing placement placement/map placement/operations
+       node node/apply node/budget node/space node/calls node/client node/feed node/health node/lanes node/life node/log
+       node/recovery node/snapshot node/state ${LIBRAFT_PLATFORM_DIRS} task routing placement placement/map placement/operations
        placement/planner host host/cluster host/data host/threads
        runtime setup
        storage storage/segment storage/shared storage/wal threads tls transport transport/tcp transport/tcp/shared ${tls})

@@ -60,7 +60,7 @@ BEGIN {
   group_of_header["copy_on_write_map"] = "data"
   group_of_header["snapshot_scanner"] = "interface"
   group_of_header["durable_state"] = "interface"
-  group_of_header["core"] = "protocol"
+  group_of_header["core"] = group_of_header["core_start"] = "protocol"
   group_of_header["format"] = "format"
   group_of_header["codec"] = "codec"
   group_of_header["raft_node"] = group_of_header["start_node"] = group_of_header["libraft"] = "node"
@@ -71,7 +71,7 @@ BEGIN {
   group_of_header["storage/json_storage"] = group_of_header["transport/http_transport"] = "readable"
 
   # In the core, a file includes files of its own or a lower level, without circles.
-  split("members quorum term_runs log_sizes entry_cache inflight_window snapshot_window marks announcement tombstone input", names, " ")
+  split("members quorum term_runs log_sizes entry_cache inflight_window snapshot_window marks tombstone input", names, " ")
   for (i in names) core_level[names[i]] = 1
   split("log progress vote_tally address_history attributes", names, " ")
   for (i in names) core_level[names[i]] = 2
@@ -205,6 +205,7 @@ FNR == 1 {
   sub(/[>"].*/, "", target)
   if (layer == "src:codec" && target == "libraft/salvage.hpp") next  # for IndexRange
   if (layer ~ /^src:/ && target == "platform/compiler.hpp") next  # which calls no system
+  if (target == "codec/previous_wire.hpp" && (layer == "src:readable" || path == "libraft/src/core/core.cpp")) next
   if (target == "codec/old_versions.hpp") {
     if (!knows_old_versions()) breach("only the codec, the readers of formats and the rules of replay know old versions")
     next
@@ -235,7 +236,7 @@ function subsystem_of(name) {
 }
 
 function is_above_subsystems(name) {
-  return name ~ /node\/(node|node_clients|lifecycle|restart|driver|inbox|status_board)\.[ch]pp$/
+  return name ~ /node\/(node|life\/[a-z_]+|driver|inbox|status_board)\.[ch]pp$/
 }
 
 # A subsystem knows neither another one nor the driver. recovery/ runs instead of the driver, and serves snapshots too.

@@ -65,11 +65,9 @@ TEST_CASE("one vote does not elect two incarnations of a node") {
     options.adjust = [](NodeId id, NodeOptions& node) { node.core.election_timeout *= id == NodeId{2} ? 100 : 1; };
     CheckedCluster cluster(options);
     testkit::Simulation& nodes = cluster.nodes;
+    set_provenance(nodes, {.bootstraps_with_majority = true});
     const auto start_both = [&nodes] {
-      for (const NodeId id : {NodeId{1}, NodeId{2}}) {
-        nodes.start(id);
-        node_of(nodes, id).set_provenance({.bootstraps_with_majority = true});
-      }
+      for (const NodeId id : {NodeId{1}, NodeId{2}}) nodes.start(id);
     };
     start_both();
     REQUIRE(nodes.run_until([&] { return nodes.status({2}).term == Term{1}; }, 10s));

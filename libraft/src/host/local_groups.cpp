@@ -279,8 +279,7 @@ Expected<> LocalGroups::make_parts(GroupId group, const placement::NewReplica* p
     return refusal_of(group, errc::invalid_options, "`adjust` must not change `cluster`, `group` or `id`");
   parts.components.storage = store.storage(group);
   parts.components.logger = lines_->logger_of(group);
-  parts.budget = budget;
-  parts.space = store.logs()->space_of(group);
+  parts.setup.sharing = node::sharing_of(budget, store.logs()->space_of(group));
   return {};
 }
 
@@ -306,12 +305,12 @@ Task<Expected<>> LocalGroups::start(GroupId group, Batch batch, const placement:
   }
   // An operator who has deleted the file of the group in `founded` wants to bootstrap it anew.
   if (parts.options.cluster_exists) provenance.tombstone = records.tombstone_of(group).within(provenance.founder);
+  parts.setup.provenance = provenance;
+  parts.setup.is_placed = is_placed_;
   Expected<Replica> replica = process.make_node(std::move(parts));
   if (!replica) co_return refusal_of(group, replica.error().error, replica.error().reason);
   replica->has_own_preference = has_own_preference;
   if (has_own_preference || placed == nullptr || placed->leader == NodeId{}) replica->own_leader = first_leader;
-  replica->node->set_provenance(provenance);
-  if (is_placed_) replica->node->follow_placement({});
   table->add(*replica);
   options_lock.unlock();
   const bool has_begun = co_await window_->start(*replica->node, leader_patience, batch);

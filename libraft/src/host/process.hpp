@@ -4,8 +4,7 @@
 #include "base/runtime.hpp"
 #include "host/failures.hpp"
 #include "host/group_table.hpp"
-#include "node/budget/shared_budget.hpp"
-#include "node/space/shared_space.hpp"
+#include "node/setup.hpp"
 #include "storage/shared/shared_log.hpp"
 
 #include <libraft/components.hpp>
@@ -33,8 +32,8 @@ struct Process {
   struct Parts {
     NodeOptions options;
     Components components;
-    std::shared_ptr<node::SharedBudget> budget = {};
-    std::shared_ptr<node::SharedSpace> space = {};
+    /// No start waits for space, because its caller holds what a stop or the next start needs.
+    node::Setup setup = {.detaches_start = true};
   };
 
   [[nodiscard]] virtual TimePoint now() const = 0;

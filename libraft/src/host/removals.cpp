@@ -43,7 +43,6 @@ std::unexpected<Failure> unknown_id(const std::string& id) {
 /// Starts a node that is its only voter, and stops it when it has made a backup.
 Task<Expected<Backup>> backup_of(node::Node& node) {
   const task::Future<std::error_code> started;
-  node.detach_start_without_space();  // the caller gets the error
   node.start(task::completion_of(started));
   std::error_code error = co_await started.get();
   const auto backup = std::make_shared<Backup>();
@@ -306,9 +305,9 @@ Task<Expected<Backup>> LocalGroups::back_up(std::string id) {
   parts.components.storage = *std::move(storage);
   parts.components.transport = std::make_unique<NoTransport>();
   parts.components.logger = logger_of(group);
+  parts.setup.is_placed = true;
   const Expected<Replica> replica = process.make_node(std::move(parts));
   if (!replica) co_return std::unexpected(replica.error());
-  replica->node->follow_placement({});
   {
     const std::lock_guard lock(replays_mutex_);
     if (is_closed_) co_return stop_failure();

@@ -40,7 +40,6 @@ task::Task<bool> StartWindow::start(node::Node& node, Duration leader_patience, 
     node.wait_leader(leader_patience, detail::make_completion<std::error_code, NodeId>(on_leader));
     self->on_started(node, error, *batch);
   };
-  node.detach_start_without_space();
   node.start(detail::make_completion<std::error_code>(on_end));
   co_return true;
 }

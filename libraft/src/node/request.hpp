@@ -1,12 +1,14 @@
 // Request: a call of the node's API on its way to the protocol lane. One struct for each kind.
 #pragma once
 
-#include "protocol/input.hpp"
+#include "node/calls/call.hpp"
 
 #include <libraft/backup.hpp>
 #include <libraft/bytes.hpp>
 #include <libraft/components.hpp>
+#include <libraft/core.hpp>
 #include <libraft/detail/completion.hpp>
+#include <libraft/divergence.hpp>
 #include <libraft/error.hpp>
 #include <libraft/feed.hpp>
 #include <libraft/options.hpp>
@@ -14,6 +16,7 @@
 #include <libraft/types.hpp>
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -26,48 +29,19 @@ namespace libraft::node {
 template <class... Args>
 using Completion = detail::Completion<std::error_code, Args...>;
 
-struct StartRequest {
-  Completion<> done;
+class ClientHandle;
+class RequestShare;
+
+/// Returns the bytes of a request to the budget of its host.
+struct GiveBack {
+  std::int64_t bytes;
+  void operator()(RequestShare* share) const;
 };
-struct StopRequest {
-  StopOptions options;
+using Charge = std::unique_ptr<RequestShare, GiveBack>;
+
+/// Controls the node itself, as a start or a stop does. The protocol lane calls `done`, which does the work.
+struct ControlRequest {
   Completion<> done;
-};
-/// Code of the user outside the lanes has failed.
-struct AbortRequest {
-  Failure failure;
-  Completion<> done;
-};
-/// See Node::follow_placement().
-struct PlacementRequest {
-  std::optional<NodeId> preferred_leader;
-  Completion<> done;
-  bool ends_quarantine = false;
-  std::optional<Incarnation> allowed_history = {};
-  std::unique_ptr<Peer> moved = {};  ///< apart, like the change of an OptionsRequest
-};
-struct OptionsRequest {
-  std::unique_ptr<LiveOptions> change;  ///< apart, because each request is as large as the largest kind
-  std::string* reason = nullptr;
-  Completion<> done;
-};
-/// See RaftNode::accept_loss().
-struct AcceptLossRequest {
-  Completion<> done;
-};
-/// See Node::probe_snapshots().
-struct SnapshotProbeRequest {
-  Completion<> done;
-};
-/// See RaftNode::hold_log().
-struct HoldRequest {
-  LogIndex from;
-  Completion<> done;
-};
-/// See OwnSessions::Target::pause.
-struct PauseRequest {
-  TimePoint deadline;
-  Completion<Applied> done;
 };
 struct FeedRequest {
   /// How many election timeouts a reader stays with a node that is out of touch. Enough for a split vote.
@@ -79,10 +53,15 @@ struct FeedRequest {
   Completion<CommandBatch> done;
   bool ends_behind_entries = false;  ///< see Node::read_entries()
 };
-struct SubmitRequest {
-  protocol::Submission call;
-  Completion<Applied> done;
+/// A command, or any call of a router or of an ordered client.
+struct CallRequest {
+  Call call = {};
+  Completion<Applied> done = {};  ///< empty if the request only closes `client`
   TimePoint begun_at = {};
+  std::shared_ptr<ClientHandle> client = {};
+  Charge charge = {};
+  std::size_t bytes = 0;        ///< that `client` counts, or else the Callers
+  bool exceeds_client = false;  ///< the bounds of `client` refuse it, so it has no data
 };
 struct ProposeRequest {
   Bytes command;
@@ -146,21 +125,22 @@ struct VerifyRequest {
   Completion<Verification> done;
 };
 
-using Request =
-    std::variant<StartRequest, StopRequest, ProposeRequest, ReadIndexRequest, QueryRequest, WaitAppliedRequest,
-                 WaitLeaderRequest, TransferRequest, ChangeRequest, SnapshotRequest, BackupRequest, SubmitRequest,
-                 AbortRequest, VerifyRequest, PlacementRequest, UpdateRequest, OptionsRequest, HoldRequest, FeedRequest,
-                 PauseRequest, SnapshotProbeRequest, AcceptLossRequest>;
+using Request = std::variant<ControlRequest, ProposeRequest, ReadIndexRequest, QueryRequest, WaitAppliedRequest,
+                             WaitLeaderRequest, TransferRequest, ChangeRequest, SnapshotRequest, BackupRequest,
+                             CallRequest, VerifyRequest, UpdateRequest, FeedRequest>;
 
 template <class... Kinds>
 [[nodiscard]] bool is_one_of(const Request& request) {
   return (std::holds_alternative<Kinds>(request) || ...);
 }
 
+[[nodiscard]] inline bool is_cancelled(const Request& request) {
+  return std::visit([](const auto& any) { return any.done.is_cancelled(); }, request);
+}
+
 [[nodiscard]] inline TimePoint deadline_of(const Request& request) {
   const auto of = [](const auto& alternative) {
     if constexpr (requires { alternative.deadline; }) return alternative.deadline;
-    if constexpr (requires { alternative.call; }) return alternative.call.deadline;
     return kNever;
   };
   return std::visit(of, request);
@@ -176,7 +156,6 @@ template <class... Kinds>
 /// Returns the error of a request that still waits at its deadline.
 [[nodiscard]] inline errc late_error_of(const Request& request) {
   if (is_one_of<ReadIndexRequest, QueryRequest, WaitAppliedRequest, FeedRequest>(request)) return errc::not_caught_up;
-  if (is_one_of<SubmitRequest>(request)) return errc::no_leader;
   return is_one_of<TransferRequest>(request) ? errc::transfer_failed : errc::timeout;
 }
 
@@ -198,11 +177,6 @@ inline void end_with(Request& request, std::error_code error) {
 /// A snapshot usually frees space within this time. Until then, commands wait instead of being refused.
 [[nodiscard]] inline Duration space_wait_max(const NodeOptions& options) {
   return 2 * options.core.election_timeout;
-}
-
-/// `now` + `timeout`, or kNever if the sum is out of range.
-[[nodiscard]] inline TimePoint deadline_after(TimePoint now, Duration timeout) {
-  return timeout >= kNever - now ? kNever : now + timeout;
 }
 
 /// Returns the consistency of the request for a read with these options.

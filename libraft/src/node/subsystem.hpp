@@ -8,6 +8,7 @@
 #include "node/own_versions.hpp"
 #include "node/reporter.hpp"
 #include "node/sender.hpp"
+#include "node/setup.hpp"
 #include "node/state/session_machine.hpp"
 #include "protocol/protocol.hpp"
 
@@ -22,19 +23,21 @@
 
 namespace libraft::node {
 
+class NodeCallers;
+
 /// What a node gives each of its drivers.
 struct Environment {
   const base::NodeSettings& options;  ///< within the limits of the transport
+  const Setup& setup;
   Storage& storage;
   Transport& transport;
   SessionMachine& machine;
   Runtime& runtime;
   Reporter& reporter;
+  NodeCallers& callers;
   OwnVersions versions = {};
   StorageLane* lane = nullptr;   ///< `runtime`, if writes may end without a thread that waits
   BudgetLink* budget = nullptr;  ///< null outside a host
-  /// Lets the background lane rest. Without it, snapshots are saved at full speed.
-  const std::function<void(Duration)>* pause = nullptr;
 
   // The state at the start.
   LogId applied = {};                                ///< the last entry that the state machine holds
@@ -43,13 +46,10 @@ struct Environment {
   bool is_state_stored = false;                      ///< see Recovered
   std::optional<std::uint64_t> verified_plain = {};  ///< see Recovered; only after a lazy start
 
-  const std::atomic<bool>* is_quarantined = nullptr;   ///< see Provenance
-  protocol::Judging judging = protocol::Judging::all;  ///< see Provenance
-  core::Tombstone tombstone = {};                      ///< see Provenance
-  std::optional<protocol::SessionName> name = {};      ///< see Protocol::Setup
-  protocol::AllowedHistory allowed_history = {};       ///< see Provenance
-  std::optional<Duration> replace_after = {};          ///< see Provenance
-  std::size_t first_voters = 0;                        ///< see protocol::Surroundings
+  const std::atomic<bool>* is_quarantined = nullptr;  ///< see Provenance
+  core::Tombstone tombstone = {};                     ///< that of Provenance, within the history of this core
+  std::optional<protocol::SessionName> name = {};     ///< of the session of this core; `origin` is then its origin
+  std::size_t first_voters = 0;                       ///< see protocol::Surroundings
 
   /// Returns true for a group that follows the map of its hosts, but not for the placement group itself.
   [[nodiscard]] bool is_placed_group() const { return reporter.is_placed() && options.group != GroupId{}; }

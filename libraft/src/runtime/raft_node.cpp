@@ -13,6 +13,7 @@
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
+#include <functional>
 #include <future>
 #include <mutex>
 #include <random>
@@ -91,6 +92,14 @@ using Waiter = std::conditional_t<std::is_same_v<T, Nothing>, BasicWaiter<T>, Ba
   return validate(options);
 }
 
+void set_options_of(node::Node& inside, const LiveOptions& change, std::string* reason, node::Completion<> done) {
+  auto on_end = [reason, done = std::move(done)](std::error_code error, std::string objection) mutable {
+    if (reason != nullptr && (!error || error == errc::invalid_options)) *reason = std::move(objection);
+    done(error);
+  };
+  inside.set_options(change, detail::make_completion<std::error_code, std::string>(std::move(on_end)));
+}
+
 /// Never returns zero, which stands for no number.
 [[nodiscard]] std::uint64_t random_number(std::random_device& source) {
   const std::uint64_t high = source();
@@ -115,22 +124,25 @@ using Waiter = std::conditional_t<std::is_same_v<T, Nothing>, BasicWaiter<T>, Ba
 
 class RaftNode::Impl {
  public:
-  Impl(NodeOptions options, Components components, std::unique_ptr<runtime::NodeRuntime> given,
-       detail::NodeFactory::Shared shared)
+  Impl(NodeOptions options, Components components, std::unique_ptr<runtime::NodeRuntime> given, node::Setup setup)
       : logger(components.logger),
         runtime(std::move(given)),
-        node(std::move(options), std::move(components), *runtime, draw(),
-             {.commit_store_delay = std::chrono::seconds(1)}) {
+        node(std::move(options), std::move(components), *runtime, completed(std::move(setup))) {
     runtime->gate = clients;
     runtime->attach(node);
-    node.pace_snapshots([this](Duration time) { runtime->pause(time); });
-    if (shared.budget) node.share_budget(std::move(shared.budget), std::move(shared.space));
-    node.watch_leadership([board = leadership](Term term) { board->show(term); });
     leadership->attach({[this](std::string reason) {
                           node.abort({errc::state_machine_failed, std::move(reason)});
                         },
                         [this] { return runtime->is_needed_here(); }, logger});
     runtime->watch(node, logger);
+  }
+
+  [[nodiscard]] node::Setup completed(node::Setup setup) {
+    setup.randomness = draw();
+    setup.limits = {.commit_store_delay = std::chrono::seconds(1)};
+    setup.pause = [this](Duration time) { runtime->pause(time); };
+    setup.on_leadership = [board = leadership](Term term) { board->show(term); };
+    return setup;
   }
 
   /// Stops the node, and waits for that. Takes `impl` away if another thread has to go on waiting.
@@ -196,15 +208,15 @@ class RaftNode::Impl {
     if (clients->is_inherited()) return errc::stopped;
     if (runtime->is_needed_here()) return errc::would_deadlock;
     Waiter<T> waiter(*runtime);
-    (node.*begin)(std::forward<Arguments>(arguments)..., waiter.completion());
+    std::invoke(begin, node, std::forward<Arguments>(arguments)..., waiter.completion());
     return waiter.wait();
   }
 
   const std::shared_ptr<Logger> logger;
   std::atomic<bool> has_refused_hold = false;
   const std::unique_ptr<runtime::NodeRuntime> runtime;  // before the node, which uses it to the end
-  node::Node node;
   const std::shared_ptr<runtime::LeadershipBoard> leadership = std::make_shared<runtime::LeadershipBoard>();
+  node::Node node;
   const std::shared_ptr<detail::ClientGate> clients = std::make_shared<detail::ClientGate>(logger);
 };
 
@@ -219,13 +231,13 @@ Result<std::unique_ptr<RaftNode>> RaftNode::create(NodeOptions options, Componen
 }
 
 Expected<std::unique_ptr<RaftNode>> detail::NodeFactory::create(NodeOptions options, Components components,
-                                                                const MakeRuntime& make_runtime, Shared shared) {
+                                                                const MakeRuntime& make_runtime, node::Setup setup) {
   if (std::string objection = objection_to(options, components); !objection.empty()) {
     return failed(errc::invalid_options, std::move(objection));
   }
   try {
     auto impl =
-        std::make_unique<RaftNode::Impl>(std::move(options), std::move(components), make_runtime(), std::move(shared));
+        std::make_unique<RaftNode::Impl>(std::move(options), std::move(components), make_runtime(), std::move(setup));
     return std::unique_ptr<RaftNode>(new RaftNode(std::move(impl)));
   } catch (const std::system_error& thrown) {  // no thread, or no source of randomness
     return failed(thrown.code(), thrown.what());
@@ -261,7 +273,7 @@ Result<Applied> RaftNode::submit(TextOrBytes command, SubmitOptions options) {
 }
 
 OrderedClient RaftNode::ordered_client(Duration timeout) {
-  return impl_->clients->client(impl_->node.sequencer(timeout), handler_queue());
+  return impl_->clients->client(impl_->node.ordered_client(timeout), handler_queue());
 }
 
 Result<Applied> RaftNode::forget_expired_clients(Duration timeout) {
@@ -331,7 +343,7 @@ std::error_code RaftNode::update_member(MemberUpdate update, Duration timeout) {
 }
 
 std::error_code RaftNode::set_options(const LiveOptions& change, std::string* reason) {
-  return impl_->call(&node::Node::set_options, change, reason).error();
+  return impl_->call(set_options_of, change, reason).error();
 }
 
 Result<LogId> RaftNode::snapshot(Duration timeout) {
@@ -425,7 +437,7 @@ void RaftNode::begin_update_member(MemberUpdate update, Duration timeout, Comple
 }
 
 void RaftNode::begin_set_options(const LiveOptions& change, std::string* reason, Completion<> done) {
-  impl_->node.set_options(change, reason, std::move(done));
+  set_options_of(impl_->node, change, reason, std::move(done));
 }
 
 void RaftNode::begin_snapshot(Duration timeout, Completion<LogId> done) {

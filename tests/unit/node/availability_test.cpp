@@ -202,8 +202,8 @@ TEST_CASE("a change of its timeouts does not end the wait of a transfer's target
   world[1].propose("only on the disk of 2");
   world[1].transfer(NodeId{2}, 1s);
   world.pass(220ms);  // for two requests, both within a quarter of the old election timeout
-  world[2].node->set_options({.election_timeout = 300ms, .heartbeat_interval = 30ms}, nullptr,
-                             make_plain_request().first);
+  world[2].node->set_options({.election_timeout = 300ms, .heartbeat_interval = 30ms},
+                             make_request<std::string>().first);
   world.pass(1ms);
   CHECK(world[1].leads());
   CHECK(cluster.comes_to_lead(2, 250ms));
@@ -213,8 +213,7 @@ TEST_CASE("a leader repeats its request to take over as often as the target expe
   LedByFirst cluster;
   NodeWorld& world = cluster.world;
   for (const std::uint64_t id : {3U, 1U}) {
-    world[id].node->set_options({.election_timeout = 10s, .heartbeat_interval = 3s}, nullptr,
-                                make_plain_request().first);
+    world[id].node->set_options({.election_timeout = 10s, .heartbeat_interval = 3s}, make_request<std::string>().first);
     world.pass(1s);
   }
   world[2].runtime->block(Lane::apply);
@@ -253,8 +252,7 @@ TEST_CASE("a follower that restarts with shorter timers keeps serving, and its l
   LedByFirst cluster;
   NodeWorld& world = cluster.world;
   for (const std::uint64_t id : {3U, 2U, 1U}) {
-    world[id].node->set_options({.election_timeout = 10s, .heartbeat_interval = 3s}, nullptr,
-                                make_plain_request().first);
+    world[id].node->set_options({.election_timeout = 10s, .heartbeat_interval = 3s}, make_request<std::string>().first);
     world.pass(1s);
   }
   world[3].crash();

@@ -33,8 +33,8 @@ struct HostedGroup {
   }
 
   void start(std::uint64_t id) {
+    world[id].setup.sharing = node::sharing_of(budgets.at(id - 1));
     world.create_and_start(world[id]);
-    world[id].node->share_budget(budgets.at(id - 1));
   }
   node::SharedBudget& host(std::uint64_t id) { return *budgets.at(id - 1); }
 
@@ -288,9 +288,9 @@ TEST_CASE_METHOD(HostedGroup, "a peer that repairs loses its place when it is go
 TEST_CASE("only a node with the budget of a host holds proposals longer after it has waited for a thread") {
   const bool is_hosted = GENERATE(true, false);
   NodeWorld world(3);
+  for (std::uint64_t id = 1; is_hosted && id <= 3; ++id) world[id].setup.sharing = node::sharing_of(small_budget());
   world.create_and_start_all();
   Member& leader = world.elect();
-  if (is_hosted) leader.node->share_budget(small_budget());
   world.pass(1s);
   for (int i = 0; i < 2; ++i) world.follower_of(leader).crash();
   leader.propose("stays in flight");

@@ -391,8 +391,8 @@ TEST_CASE("a leader captures its state only when it has a place, and keeps the p
   other->acquire(wish);
   ListWorld world(3, Kind::files);
   for (std::uint64_t id = 1; id <= 3; ++id) {
+    world[id].setup.sharing = node::sharing_of(budget);
     world.create_and_start(world[id]);
-    world[id].node->share_budget(budget);
   }
   Member& leader = world.elect();
   world.pass(1s);

@@ -27,8 +27,8 @@ struct Founders : NodeWorld {
   void start(std::uint64_t id, std::uint32_t release = kNewestClusterVersion) {
     Member& member = (*this)[id];
     member.crash();
+    member.setup.release = release;
     create_and_start(member);
-    member.node->act_as_release(release);
     run();
   }
   void submit(const std::string& command) { await(elect().submit(command)); }
@@ -97,8 +97,8 @@ TEST_CASE("a group begins at once with the version that its host knows, although
   Founders world(3);
   for (const std::uint64_t id : {1u, 2u}) {
     world[id].options.state_machine_version = 0;
+    world[id].setup.provenance = {.known_cluster_version = kNewestClusterVersion, .bootstraps_with_majority = true};
     world.create_and_start(world[id]);
-    world[id].node->set_provenance({.known_cluster_version = kNewestClusterVersion, .bootstraps_with_majority = true});
   }
   CHECK(world.elect().status().configuration.versions == Versions{kNewestClusterVersion, 0});
 }

@@ -33,8 +33,8 @@ std::vector<std::string> propose_and_wait(NodeWorld& world, Member& leader, int 
 TEST_CASE("reads between proposals do not split the batch") {
   NodeWorld world(1);
   ProposeSizes listener;
+  world[1].setup.listener = &listener;
   world[1].create();
-  world[1].node->listen(listener);
   world[1].start();
   Member& node = world.elect();
   world.run();

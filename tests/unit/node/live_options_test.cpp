@@ -7,13 +7,12 @@ namespace {
 
 /// Returns the reason of a refusal.
 std::string set_on(NodeWorld& world, Member& member, const LiveOptions& change) {
-  std::string reason;
-  auto [done, outcome] = make_plain_request();
-  member.node->set_options(change, &reason, std::move(done));
+  auto [done, outcome] = make_request<std::string>();
+  member.node->set_options(change, std::move(done));
   world.run();
   REQUIRE(outcome->calls == 1);
-  CHECK(outcome->error == (reason.empty() ? std::error_code() : errc::invalid_options));
-  return reason;
+  CHECK(outcome->error == (outcome->value.empty() ? std::error_code() : errc::invalid_options));
+  return outcome->value;
 }
 
 }  // namespace

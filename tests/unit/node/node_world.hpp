@@ -179,9 +179,9 @@ class Member {
     components.state_machine = make_machine ? make_machine() : std::make_unique<ListMachine>(machine);
     components.observer = observer;
     components.logger = logger;
-    node.emplace(options, std::move(components), *runtime,
-                 node::Randomness{id.value, Incarnation{100 * disks + id.value}}, options);
-    if (bootstraps_with_majority) node->set_provenance({.bootstraps_with_majority = true});
+    setup.randomness = {id.value, Incarnation{100 * disks + id.value}};
+    setup.limits = static_cast<const base::Limits&>(options);
+    node.emplace(options, std::move(components), *runtime, setup);
   }
   /// Replaces the disk by an empty one. Call it after crash().
   void lose_disk() {
@@ -274,7 +274,7 @@ class Member {
   base::NodeSettings options;
   LocalNetwork network;
   std::shared_ptr<MemoryDisk> disk = std::make_shared<MemoryDisk>();
-  bool bootstraps_with_majority = false;
+  node::Setup setup;        ///< for each later create()
   std::uint64_t disks = 1;  ///< how many disks the node has had
   std::function<std::unique_ptr<Storage>(std::unique_ptr<Storage>)> wrap_storage;
   std::function<std::unique_ptr<Transport>(std::unique_ptr<Transport>)> wrap_transport;
@@ -316,7 +316,7 @@ class NodeWorld {
 
   /// The nodes begin like a group that the placement has created, and need not all run for that.
   void bootstrap_with_majority() {
-    for (auto& [id, member] : members_) member->bootstraps_with_majority = true;
+    for (auto& [id, member] : members_) member->setup.provenance.bootstraps_with_majority = true;
   }
   void create_and_start_all() {
     for (auto& [id, member] : members_) create_and_start(*member);

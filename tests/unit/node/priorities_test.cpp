@@ -165,12 +165,12 @@ TEST_CASE("the wait for a handover falls with the election timeout") {
   NodeWorld world(3, with_priorities({2, 1, 1}));
   world.create_and_start_all();
   REQUIRE(comes_to_lead(world, 1, 10s));
-  world[2].node->set_options({.election_timeout = 1h}, nullptr, make_plain_request().first);
+  world[2].node->set_options({.election_timeout = 1h}, make_request<std::string>().first);
   world.pass(1s);
   world[1].transfer(NodeId{2}, 1s);
   world.pass(20s);
   REQUIRE(world[2].leads());
-  world[2].node->set_options({.election_timeout = 1s}, nullptr, make_plain_request().first);
+  world[2].node->set_options({.election_timeout = 1s}, make_request<std::string>().first);
   CHECK(comes_to_lead(world, 1, 7s));
 }
 

@@ -65,8 +65,8 @@ struct LaggingGroup {
       ++chunks;
       return !loses_chunks;
     });
+    leader.setup.sharing = node::sharing_of(budget);
     for (std::uint64_t id = 1; id <= 3; ++id) world.create_and_start(world[id]);
-    leader.node->share_budget(budget);
     world.pass(1s);
     follower.crash();
     leader.propose(std::string(2000, 'x'));
@@ -134,8 +134,8 @@ TEST_CASE("a node refuses commands and queries beyond its share, until earlier o
   const auto budget = small_budget();
   NodeWorld world(1);
   Member& node = world[1];
+  node.setup.sharing = node::sharing_of(budget);
   world.create_and_start(node);
-  node.node->share_budget(budget);
   world.elect();
   world.pass(100ms);
   const int kind = GENERATE(0, 1, 2);

@@ -27,10 +27,9 @@ struct Sleepers {
               }),
         size(voters) {
     for (std::uint64_t id = 1; id <= size; ++id) {
+      const node::SharedBudget::Limits limits{1, 1u << 20, 1, 1, 1};
+      if (are_hosted) world[id].setup.sharing = node::sharing_of(std::make_shared<node::SharedBudget>(limits));
       world.create_and_start(world[id]);
-      if (!are_hosted) continue;
-      world[id].node->share_budget(
-          std::make_shared<node::SharedBudget>(node::SharedBudget::Limits{1, 1u << 20, 1, 1, 1}));
     }
     leader = &world.elect();
     REQUIRE(fall_asleep());
@@ -101,9 +100,9 @@ struct Puppet {
     REQUIRE(world.run_until([this] { return wire.sent.size() == 2; }, 200ms));
     // After a restart, a node follows only members that have seen this start.
     for (const Message& request : std::exchange(wire.sent, {})) {
-      const auto own = std::get<rpc::Handshake>(codec::unpack(request).rpcs.at(0).body);
+      const auto own = std::get<rpc::Handshake>(codec::unpack(request).rpc.body);
       const rpc::Handshake seen{{}, {{node.id, request.route.from_incarnation, own.starts.back()}}, true, {}};
-      receive(request.route.to, ReadIndexReply{}, codec::pack(rpc::reply_to({}, {}, seen)).note);
+      receive(request.route.to, RpcReply{}, codec::pack(rpc::reply_to({}, {}, seen)).note);
     }
   }
   void receive(NodeId from, MessageBody body, Bytes note = {}) {
@@ -207,8 +206,8 @@ TEST_CASE("all nodes that sleep on a shared log fail when one of them finds it b
     world[id].wrap_storage = [&error](std::unique_ptr<Storage> inner) {
       return std::make_unique<Breaking>(std::move(inner), error);
     };
+    world[id].setup.sharing = node::sharing_of(budget, space);
     world.create_and_start(world[id]);
-    world[id].node->share_budget(budget, space);
   }
   world.pass(10s);
   REQUIRE(world[3].status().is_asleep);

@@ -168,17 +168,16 @@ Expected<> PlacementHost::prepare_data(const LifeStep& step, Incarnation founder
 }
 
 Task<Expected<>> PlacementHost::start_node(Process::Parts parts, Incarnation founder) {
+  // placement/standing.hpp judges instead of the node.
+  parts.setup.provenance = {.founder = founder,
+                            .judging = protocol::Judging::none,
+                            .replace_after = local_.setup.replace_after,
+                            .state_machine_floor = placement::kPlacementVersion,
+                            .first_voters = first_hosts_of(local_.setup)};
+  parts.setup.is_placed = true;
   const Expected<Replica> replica = local_.process.make_node(std::move(parts));
   if (!replica) co_return failure_of(replica.error(), "the placement group did not start");
   const std::shared_ptr<node::Node>& node = replica->node;
-  // placement/standing.hpp judges instead of the node.
-  node->set_provenance({.founder = founder,
-                        .judging = protocol::Judging::none,
-                        .replace_after = local_.setup.replace_after,
-                        .state_machine_floor = placement::kPlacementVersion,
-                        .first_voters = first_hosts_of(local_.setup)});
-  node->follow_placement({});
-  node->detach_start_without_space();  // a stop of the host needs the claim
   const task::Future<std::error_code> started;
   node->start(task::completion_of(started));
   const std::error_code error = co_await started.get();

@@ -94,16 +94,17 @@ Expected<Replica> ThreadedProcess::make_node(Parts parts) {
     parts.components.transport =
         tcp_->limited_transport_on(worker, std::max(message_bytes_, parts.options.core.command_bytes_max));
   const Duration stall_max = parts.options.disk_stall_max;
-  auto node = detail::NodeFactory::create(std::move(parts.options), std::move(parts.components),
-                                          [&] { return runtime_on(worker, background); },
-                                          {std::move(parts.budget), parts.space});
+  const std::shared_ptr<node::SharedSpace> space = parts.setup.sharing.space;
+  auto node = detail::NodeFactory::create(
+      std::move(parts.options), std::move(parts.components), [&] { return runtime_on(worker, background); },
+      std::move(parts.setup));
   if (!node && is_of_user) workers_.release(group);
   if (!node) return std::unexpected(std::move(node).error());
   if (is_of_user) {
     log_watch_.add_limit(stall_max);
     const std::lock_guard lock(mutex_);
     backgrounds_[group] = background;
-    if (parts.space) spaces_.insert(parts.space);
+    if (space) spaces_.insert(space);
   }
   const std::shared_ptr<RaftNode> handle = *std::move(node);
   return Replica{group, {handle, &detail::NodeFactory::node_of(*handle)}, handle};

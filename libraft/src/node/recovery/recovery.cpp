@@ -95,7 +95,16 @@ void Recovery::fail_by_exception(std::string_view what) {
                                  is_storage ? "storage" : "state machine", what)};
 }
 
-void Recovery::done() noexcept try {
+void Recovery::done() noexcept {
+  Listener& listener = listener_;  // which may destroy this object
+  try {
+    end_step();
+  } catch (...) {
+    listener.on_not_recovered(failure_by_exception());
+  }
+}
+
+void Recovery::end_step() {
   restore_permit_.release();
   if (failure_ && failure_->error == errc::no_space) {
     wait_for_space();
@@ -121,8 +130,6 @@ void Recovery::done() noexcept try {
     note_space();
     listener_.on_recovered(std::move(recovered_));
   }
-} catch (...) {
-  listener_.on_not_recovered(failure_by_exception());
 }
 
 void Recovery::wait_for_space() {

@@ -53,6 +53,7 @@ class Recovery final : private WriteJob {
  public:
   /// Exactly one of the first three calls comes, on the protocol lane.
   struct Listener {
+    /// May destroy the Recovery.
     virtual void on_recovered(Recovered recovered) = 0;
     /// Of `recovered`, only the identity and the metadata are set.
     virtual void on_salvaged(Salvage& salvage, const Recovered& recovered) = 0;
@@ -116,6 +117,7 @@ class Recovery final : private WriteJob {
   [[nodiscard]] bool begin(WriteListener& listener) noexcept override;
   void end(std::error_code error) noexcept override;
   void done() noexcept override;
+  void end_step();
   void wait_for_space();
   void note_space();
   void turn_to_storage();

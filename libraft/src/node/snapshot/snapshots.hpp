@@ -37,7 +37,7 @@ class Snapshots final : private Job {
     Reporter& reporter;
     /// Of a DurableState. It gets the snapshots of leaders, and the storage only their placeholders.
     TransferArea* area = nullptr;
-    const std::function<void(Duration)>* pause = nullptr;  ///< see Environment
+    const std::function<void(Duration)>* pause = nullptr;  ///< see Setup
   };
 
   Snapshots(Storage& storage, Runtime& runtime, const Parts& parts)

@@ -11,7 +11,8 @@ namespace libraft::node {
 
 SnapshotSubsystem::SnapshotSubsystem(const Services& node)
     : Subsystem(node),
-      snapshots_(node.storage, node.runtime, {node.events, node.reporter, node.machine.area(), node.pause}),
+      snapshots_(node.storage, node.runtime,
+                 {node.events, node.reporter, node.machine.area(), node.setup.pause ? &node.setup.pause : nullptr}),
       reads_(node.runtime, Lane::reads, node.events),
       supplier_(node.options, reads_,
                 {[&node](LogIndex first, LogIndex last, std::size_t bytes_max) {

@@ -38,9 +38,8 @@ class CountingTransport final : public Transport {
 class LargeHost::OwnedNode {
  public:
   OwnedNode(LargeHost& host, hosting::Process::Parts parts) : host_(host), runtime_(host.take_runtime()) {
-    node.emplace(std::move(parts.options), std::move(parts.components), runtime_,
-                 node::Randomness{host.random_.draw() | 1, {host.random_.draw() | 1}});
-    if (parts.budget) node->share_budget(std::move(parts.budget), std::move(parts.space));
+    parts.setup.randomness = {host.random_.draw() | 1, {host.random_.draw() | 1}};
+    node.emplace(std::move(parts.options), std::move(parts.components), runtime_, std::move(parts.setup));
   }
   ~OwnedNode() {
     runtime_.end_life();

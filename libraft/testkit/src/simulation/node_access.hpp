@@ -16,6 +16,8 @@ namespace libraft::testkit {
 [[nodiscard]] LIBRAFT_EXPORT node::Node& node_of(Simulation& simulation, NodeId id);
 /// Gives each node its limits, from its next start on.
 LIBRAFT_EXPORT void set_limits(Simulation& simulation, std::function<base::Limits(NodeId)> limits_of);
+/// Tells each node this, from its next start on, as a host would.
+LIBRAFT_EXPORT void set_provenance(Simulation& simulation, const node::Provenance& provenance);
 /// Returns the options with which the node would start.
 [[nodiscard]] NodeOptions next_options_of(Simulation& simulation, NodeId id);
 /// Returns a storage on the data of a node that is not up. No watcher sees its calls. Not for further groups of hosts.

@@ -95,6 +95,10 @@ node::Node& node_of(Simulation& simulation, NodeId id) {
   return *SimulationAccess::world(simulation).member(id).node;
 }
 
+void set_provenance(Simulation& simulation, const node::Provenance& provenance) {
+  SimulationAccess::world(simulation).provenance = provenance;
+}
+
 void set_limits(Simulation& simulation, std::function<base::Limits(NodeId)> limits_of) {
   SimulationAccess::world(simulation).limits_of = std::move(limits_of);
 }

@@ -102,14 +102,15 @@ void Simulation::World::start(Member& member) {
   if (member.log) member.log->open();
   watchers_.on_started(member.id, member.lives);
   const std::uint64_t seed = options_.seed * 1000003 + member.id.value * 1009 + member.lives;
-  member.node = std::make_unique<node::Node>(options_of(member), components_of(member), *member.runtime,
-                                             node::Randomness{seed, {seed}}, limits_of(member.id));
   if (member.budget) member.budget->forget_nodes();
+  node::Setup setup{.randomness = {seed, {seed}}, .limits = limits_of(member.id), .provenance = provenance};
   if (const auto& budget = first_.member(member.id).budget)
-    member.node->share_budget(budget->shared(), budget->space());
-  if (!watchers_.empty()) member.node->listen(*member.steps);
-  member.node->watch_leadership([this, id = member.id](Term term) { watchers_.on_settled_leadership(id, term); });
-  member.node->act_as_release(member.release.cluster_version);
+    setup.sharing = node::sharing_of(budget->shared(), budget->space());
+  if (!watchers_.empty()) setup.listener = member.steps.get();
+  setup.on_leadership = [this, id = member.id](Term term) { watchers_.on_settled_leadership(id, term); };
+  setup.release = member.release.cluster_version;
+  member.node =
+      std::make_unique<node::Node>(options_of(member), components_of(member), *member.runtime, std::move(setup));
   network_.set_release(member.node->options().group, member.id, member.release.cluster_version);
   member.node->start(detail::make_completion<std::error_code>([](std::error_code) {}));
 }

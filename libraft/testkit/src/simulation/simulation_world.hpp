@@ -112,6 +112,7 @@ class Simulation::World final : private SimulatedRuntime::Host {
   [[nodiscard]] std::unique_ptr<Storage> offline_storage_of(Member& member) const;
   [[nodiscard]] std::uint32_t storage_version() const { return storage_version_; }
   std::function<base::Limits(NodeId)> limits_of = [](NodeId) { return base::Limits{}; };
+  node::Provenance provenance;  ///< of each node that starts
 
   [[nodiscard]] EventHeap& heap() { return heap_; }
   [[nodiscard]] SimulatedNetwork& network() { return network_; }

@@ -34,7 +34,7 @@ class SimulatedProcess::WatchedNode final : private node::CoreListener, private 
         machine_(process.machine_),
         group_(parts.options.group),
         watch_(is_in_place && !is_neighbour(machine_.id) ? &machine_.site.watch(group_) : nullptr),
-        has_budget_(parts.budget != nullptr) {
+        has_budget_(parts.setup.sharing.budget != nullptr) {
     Components& components = parts.components;
     if (watch_ != nullptr) {
       watchers().on_started(host(), machine_.draw());
@@ -45,12 +45,11 @@ class SimulatedProcess::WatchedNode final : private node::CoreListener, private 
       components.state_machine = watched(std::move(components.state_machine), host(), watchers(), nullptr);
       components.observer = {std::shared_ptr<void>(), static_cast<Observer*>(this)};
     }
-    node.emplace(std::move(parts.options), std::move(components), lanes_.runtime,
-                 node::Randomness{machine_.draw(), {machine_.draw()}});
-    if (has_budget_) node->share_budget(std::move(parts.budget), std::move(parts.space));
+    parts.setup.randomness = {machine_.draw(), {machine_.draw()}};
+    if (process.software_ == Software::previous) parts.setup.release = kOldestClusterVersion;
+    if (watch_ != nullptr) parts.setup.listener = this;
+    node.emplace(std::move(parts.options), std::move(components), lanes_.runtime, std::move(parts.setup));
     if (has_budget_) lanes_.runtime.hang_until(machine_.new_replicas_hang_until);
-    if (process.software_ == Software::previous) node->act_as_release(kOldestClusterVersion);
-    if (watch_ != nullptr) node->listen(*this);
     if (is_in_place) lanes_.after_protocol = [this] { after_protocol(*node); };
   }
   ~WatchedNode() override {
@@ -146,7 +145,7 @@ Expected<hosting::Replica> SimulatedProcess::make_node(Parts parts) {
   const bool is_of_user = !parts.components.transport;
   const bool is_in_place = is_of_user || group == routing::kPlacementGroup;
   if (is_of_user) parts.components.transport = machine_.transport(group);
-  if (is_of_user && !budget_) budget_.emplace(parts.budget);
+  if (is_of_user && !budget_) budget_.emplace(parts.setup.sharing.budget);
   if (is_in_place) hooks_.before_node(group);
   const auto watched = std::make_shared<WatchedNode>(*this, std::move(parts), is_in_place);
   return hosting::Replica{group, {watched, &watched->node.value()}};

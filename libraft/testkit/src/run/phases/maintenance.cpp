@@ -259,7 +259,9 @@ void Maintenance::set_timers(NodeId id, Duration election_timeout, Duration hear
   LiveOptions change;
   change.election_timeout = election_timeout;
   change.heartbeat_interval = heartbeat_interval;
-  node_of(simulation_, id).set_options(change, nullptr, ignoring_result());
+  node_of(simulation_, id)
+      .set_options(change,
+                   detail::make_completion<std::error_code, std::string>([](std::error_code, const std::string&) {}));
 }
 
 void Maintenance::replace_disk_behind_relay() {

@@ -47,8 +47,8 @@ LiveOptions OptionsWorkload::draw_change(const NodeOptions& first) {
 }
 
 void OptionsWorkload::send(NodeId id, const LiveOptions& change) {
-  auto done = [this, id, change](std::error_code error) { judge(id, change, error); };
-  node_of(simulation(), id).set_options(change, nullptr, detail::make_completion<std::error_code>(std::move(done)));
+  auto done = [this, id, change](std::error_code error, const std::string&) { judge(id, change, error); };
+  node_of(simulation(), id).set_options(change, detail::make_completion<std::error_code, std::string>(std::move(done)));
 }
 
 void OptionsWorkload::judge(NodeId id, const LiveOptions& change, std::error_code error) {
