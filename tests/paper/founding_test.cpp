@@ -56,7 +56,8 @@ void format_for_bootstrap(CoreCluster& cluster) {
 /// The node asks its peers whether the cluster exists, as a RaftNode does.
 void probe(CoreCluster& cluster, const CoreNode& node) {
   for (const CoreNode* peer : cluster.nodes()) {
-    if (peer != &node) cluster.network().push_back(message_from({node.id.value, node.incarnation}, *peer, PreVote{}));
+    if (peer != &node)
+      cluster.network().push_back(message_from({node.id.value, node.incarnation}, *peer, ProbeRequest{}));
   }
 }
 
@@ -70,7 +71,7 @@ TEST_CASE("a node names the founder once it is committed, also in replies and af
   cluster.holds = [](const Message& message) { return std::holds_alternative<AppendEntries>(message.body); };
   REQUIRE(campaign(cluster, leader));
   const auto held = cluster.network();
-  const Message question = message_from({2, {22}}, leader, PreVote{});
+  const Message question = message_from({2, {22}}, leader, ProbeRequest{});
   CHECK(leader.core->status().founder == Incarnation{});
   CHECK(tell(cluster, leader, question).at(0).route.founder == Incarnation{});
   cluster.network() = held;
@@ -79,7 +80,7 @@ TEST_CASE("a node names the founder once it is committed, also in replies and af
   CHECK(leader.core->status().founder == leader.incarnation);
   reboot(cluster, leader);
   const CoreStatus before = leader.core->status();
-  const Message answer{{{}, {}, {1}, {2}, leader.incarnation, {22}, leader.incarnation}, PreVoteReply{{1}, {}, false}};
+  const Message answer{{{}, {}, {1}, {2}, leader.incarnation, {22}, leader.incarnation}, ProbeReply{{1}}};
   CHECK(tell(cluster, leader, question) == std::vector{answer});
   CHECK(leader.core->status() == before);
 }

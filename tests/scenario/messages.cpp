@@ -2,6 +2,8 @@
 
 #include "support/core_cluster.hpp"
 
+#include <libraft/detail/one_of.hpp>
+
 #include <algorithm>
 #include <array>
 
@@ -10,9 +12,10 @@ namespace libraft::test {
 namespace {
 
 /// In the order of MessageBody.
-constexpr std::array<std::string_view, 12> kKinds{
+constexpr std::array<std::string_view, 16> kKinds{
     "PreVote",         "PreVoteReply",         "RequestVote", "RequestVoteReply", "AppendEntries", "AppendEntriesReply",
-    "InstallSnapshot", "InstallSnapshotReply", "TimeoutNow",  "TimeoutNowReply",  "ReadIndex",     "ReadIndexReply"};
+    "InstallSnapshot", "InstallSnapshotReply", "TimeoutNow",  "TimeoutNowReply",  "ReadIndex",     "ReadIndexReply",
+    "ProbeRequest",    "ProbeReply",           "RpcRequest",  "RpcReply"};
 static_assert(kKinds.size() == std::variant_size_v<MessageBody>);
 
 std::string text(std::uint64_t number) {
@@ -59,10 +62,7 @@ Fields fields(const InstallSnapshot& body) {
 Fields fields(const InstallSnapshotReply& body) {
   return {{"last", to_text(body.last)}, {"installed", text(body.installed)}, {"next", text(body.next_offset)}};
 }
-Fields fields(const TimeoutNow&) {
-  return {};
-}
-Fields fields(const TimeoutNowReply&) {
+Fields fields(const detail::OneOf<TimeoutNow, TimeoutNowReply, ProbeRequest, ProbeReply, RpcRequest, RpcReply> auto&) {
   return {};
 }
 Fields fields(const ReadIndex& body) {
@@ -159,6 +159,10 @@ MessageBody read_body(FieldReader& reader, std::string_view kind, Term term, con
     return InstallSnapshotReply{term, last, reader.is_so("installed"), reader.number("next")};
   }
   if (kind == "TimeoutNow") return TimeoutNow{term};
+  if (kind == "ProbeRequest") return ProbeRequest{};
+  if (kind == "ProbeReply") return ProbeReply{term};
+  if (kind == "RpcRequest") return RpcRequest{};
+  if (kind == "RpcReply") return RpcReply{};
   return TimeoutNowReply{term};
 }
 

@@ -1,6 +1,5 @@
 #include "support/core_cluster.hpp"
 
-#include "core/announcement.hpp"
 #include "core/input.hpp"
 #include "core/state.hpp"
 
@@ -69,7 +68,7 @@ void CoreCluster::step(CoreNode& node, const Event& event) {
   Effects effects;
   std::optional<Core> copy;
   if (++steps_ % kTwiceEvery == 0) copy = *node.core;
-  node.core->step(now_, event, effects);
+  core::step(*node.core, now_, event, effects);
   if (copy) check_repeatable(*std::move(copy), event, node, effects);
   const CoreStatus status = node.core->status();
   if (on_step) on_step(node, {event, effects, before, status});
@@ -323,7 +322,7 @@ void CoreCluster::restart(CoreNode& node) {
   start.cluster_exists = node.cluster_exists;
   start.founder = node.disk.founder;
   start.bootstraps_with_majority = node.bootstraps_with_majority;
-  node.core.emplace(core::make_core(options_, start, {}));
+  node.core.emplace(core::make_core(options_, start));
   if (on_restart) on_restart(node, start);
 }
 
@@ -417,7 +416,7 @@ std::vector<CoreNode*> CoreCluster::nodes() {
 }
 
 AppendEntriesReply announced(AppendEntriesReply reply) {
-  if (core::announcement_in(reply) == MemberVersions{}) core::announce(CoreStart{}.versions, reply);
+  if (!reply.announcement) reply.announcement = Announcement{CoreStart{}.versions};
   return reply;
 }
 

@@ -21,7 +21,7 @@ CoreDisk with_writes(const CoreNode& node) {
 /// iT2: a step has no hidden state.
 void CoreCluster::check_repeatable(Core copy, const Event& event, const CoreNode& node, const Effects& effects) const {
   Effects again;
-  copy.step(now_, event, again);
+  core::step(copy, now_, event, again);
   require(copy == *node.core && again == effects, "iT2: a copy of a core does the same");
 }
 

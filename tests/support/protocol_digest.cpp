@@ -195,20 +195,20 @@ void add_policy(Hasher& hasher, const Named& named) {
     }
   }
   if (state.takeover) hasher.add(state.takeover->last);
-  if (state.policy.reports_readiness) {
+  if (state.reports_readiness) {
     const ApplyRound& round = state.applying.round;
     hasher.add(round.last > state.applying.applied ? round.last.value : 0);
     hasher.add(state.timers.now >= round.late_at ? 1 : 0);
     hasher.add(state.applying.is_behind(state.timers.now) ? 1 : 0);
     if (is_loading(state)) hasher.add(state.applying.first_commit.value);
   }
-  if (state.policy.gates_campaigns) {
+  if (state.gates_campaigns) {
     hasher.add(static_cast<std::uint64_t>(state.gate.phase));
     hasher.add(state.gate.yielded_election == state.timers.election ? 1 : 0);
   }
-  if (state.policy.preferred_leader) {
+  if (state.preferred_leader) {
     const auto* const leader = std::get_if<Leader>(&state.role);
-    hasher.add(named.name(state.policy.preferred_leader));
+    hasher.add(named.name(state.preferred_leader));
     hasher.add(state.preference.first_term ? 1 : 0);
     hasher.add(leader != nullptr && leader->handover_at != kNever ? 1 : 0);
   }

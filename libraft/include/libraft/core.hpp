@@ -3,6 +3,7 @@
 
 #include <libraft/bytes.hpp>
 #include <libraft/configuration.hpp>
+#include <libraft/core_start.hpp>
 #include <libraft/entry.hpp>
 #include <libraft/error.hpp>
 #include <libraft/export.hpp>
@@ -17,7 +18,6 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <span>
 #include <system_error>
 #include <variant>
 #include <vector>
@@ -136,10 +136,98 @@ struct PeerChanged {
 /// This node must not lead any more, for example because its disk has stalled. If it is the leader, it steps down.
 struct StepDownRequested {};
 
+/// How well the parts around a core work; see Core::set_health.
+struct Health {
+  /// The node announces it to its leader. With Impairment::no_space, a leader refuses commands. The core detects
+  /// Impairment::stalled_replication itself.
+  Impairment impairment = Impairment::none;
+  /// True if the impairment has lasted too long. A leader then hands over if another voter works. Unless it only
+  /// lacks space, the node does not campaign.
+  bool is_lasting = false;
+  /// Set it while space is short. The core then keeps at most this many bytes of entries that a snapshot covers.
+  std::optional<std::uint64_t> trailing_bytes_max = {};
+  /// True once the node has begun to stop. It announces that to its leader, and neither campaigns nor takes over.
+  bool is_stopping = false;
+
+  friend bool operator==(const Health&, const Health&) = default;
+};
+
+// Passive events only tell the core a fact. They cause no write and no message of Raft: what follows from them happens
+// with the next other event. An auxiliary RPC in a MessageReceived is passive too, and only wakes the core.
+
+/// See Core::set_health.
+struct HealthChanged {
+  Health health;  ///< the new health
+};
+/// See Core::note_repair.
+struct PeerRepairing {
+  NodeId node;              ///< the node under repair
+  Incarnation incarnation;  ///< the incarnation of its storage
+  LogId entry;              ///< an entry that its log reaches
+};
+/// See Core::accept_loss.
+struct LossAccepted {};
+/// See Core::hurry_commit.
+struct CommitAwaited {
+  NodeId follower;  ///< the node of the client
+  LogIndex index;   ///< the entry for which it waits
+};
+/// See Core::send_snapshot.
+struct SnapshotOffered {
+  NodeId follower;        ///< the follower
+  SnapshotMeta snapshot;  ///< the snapshot to send instead
+};
+/// See Core::set_snapshot_cost.
+struct SnapshotCostChanged {
+  std::uint64_t bytes = 0;  ///< the size with which the last snapshot counts
+};
+/// The driver no longer drops the chunks for a follower, so the transfer begins again without a pause.
+struct SnapshotPermitted {
+  NodeId follower;  ///< the follower
+};
+/// The permit that Effects::permit asked for is granted.
+struct CampaignPermitted {};
+/// All voters have answered this node since its start. If it has the highest rank and no leader, it campaigns now.
+struct VotersAnswered {};
+/// The driver has no more input. Only this event makes a core quiescent.
+struct RoundEnded {
+  bool is_busy = false;  ///< another part of the node waits for a peer or for the timers of the core
+};
+/// Replaces CoreStart::preferred_leader. A quiescent leader follows it when it next wakes.
+struct PreferenceChanged {
+  NodeId leader;  ///< the preferred leader
+};
+/// See RaftNode::set_options.
+struct LiveOptionsChanged {
+  LiveOptions change;  ///< the new values; the resulting options must be valid
+};
+/// See RaftNode::hold_log.
+struct LogHeld {
+  LogIndex from;  ///< the first entry to keep
+};
+/// The driver has measured committed entries whose size the storage did not know.
+struct LogMeasured {
+  LogIndex after;                ///< the entry before the first one
+  LogIndex last;                 ///< the last one
+  std::uint64_t data_bytes = 0;  ///< the size of their data
+};
+/// The requests to a peer now pass through another member, or no longer.
+struct Detour {
+  NodeId peer;  ///< the peer
+  NodeId via;   ///< the other member; zero for the direct way
+
+  friend bool operator==(const Detour&, const Detour&) = default;
+};
+/// The driver gives this core up. Its transport may go on, so a leader that may be quiescent probes its followers.
+struct Closing {};
+
 /// One event for Core::step.
 using Event = std::variant<TimeAdvanced, MessageReceived, Persisted, LogRead, EntriesApplied, Propose, ChangeRequested,
                            ReadIndexRequested, TransferRequested, SnapshotRequested, SnapshotSaved, SnapshotChunkStored,
-                           SnapshotSendFailed, PeerChanged, StepDownRequested>;
+                           SnapshotSendFailed, PeerChanged, StepDownRequested, HealthChanged, PeerRepairing,
+                           LossAccepted, CommitAwaited, SnapshotOffered, SnapshotCostChanged, SnapshotPermitted,
+                           CampaignPermitted, VotersAnswered, RoundEnded, PreferenceChanged, LiveOptionsChanged,
+                           LogHeld, LogMeasured, Detour, Closing>;
 
 // Effects: the outputs of a core.
 
@@ -295,11 +383,27 @@ struct PeerRefused {
   friend bool operator==(const PeerRefused&, const PeerRefused&) = default;
 };
 
+/// Pass a TransferRequested for a voter of a higher rank, after the proposals that wait.
+struct TransferDue {
+  NodeId successor;             ///< the voter
+  bool is_by_priority = false;  ///< it has a higher priority; otherwise, it is the preferred leader
+
+  friend bool operator==(const TransferDue&, const TransferDue&) = default;
+};
+
 /// Everything that a driver must do after one call of Core::step.
 ///
 /// Use one object for all steps, because it keeps its memory. The page docs/internals/driving_the_core.md lists the
 /// duties of a driver.
 struct Effects {
+  /// See CoreStart::gates_campaigns. Each value but `keep` first releases the permit, or leaves the queue for it.
+  enum class Permit {
+    keep,             ///< nothing changes
+    release,          ///< the core needs no permit
+    request,          ///< pass CampaignPermitted when the permit is granted
+    request_urgently  ///< the same, ahead of the cores that have campaigned in vain
+  };
+
   std::optional<PersistBatch> persist;               ///< what to write
   std::vector<Outgoing> messages;                    ///< the messages to send, in this order
   std::vector<ReadLog> log_reads;                    ///< the entries to read from the storage
@@ -316,6 +420,11 @@ struct Effects {
   std::optional<PeerRefused> refused;                ///< a refused node to warn about
   /// After a torn write, the node no longer waits for these voters. Log an error: a write is lost if only they have it.
   std::vector<NodeId> voters_given_up = {};
+  std::optional<TransferDue> handover = {};  ///< the transfer of leadership to begin
+  LogId lost_commit = {};                    ///< unless zero, the leader lacks CoreStart::stored_commit: stop the node
+  Permit permit = Permit::keep;              ///< what to do with the permit for a campaign
+  bool needs_time = false;                   ///< pass a TimeAdvanced, because a passive event has made something due
+  bool is_dropped = false;                   ///< the core has treated the message of this step as lost
 
   /// Removes all effects and keeps the memory of the vectors.
   void clear() {
@@ -334,72 +443,16 @@ struct Effects {
     entries_lost.reset();
     refused.reset();
     voters_given_up.clear();
+    handover.reset();
+    lost_commit = {};
+    permit = Permit::keep;
+    needs_time = is_dropped = false;
   }
 
   friend bool operator==(const Effects&, const Effects&) = default;
 };
 
 // The core.
-
-/// The state from which a core starts.
-struct CoreStart {
-  /// The contents of the storage, as Storage::open returned them.
-  ///
-  /// The log must contain the last entry of the snapshot or start directly after it. If it does not, first remove all
-  /// entries from the storage, with WriteBatch::new_start at the end of the snapshot (thesis §5.1).
-  RecoveredState recovered;
-  /// The last entry that the state machine has already applied: the last entry of the snapshot from which it was
-  /// restored, or StateMachine::durable_index().
-  LogIndex applied;
-  /// Set it to true if the state machine keeps its state on disk itself. The core then lets it apply only entries that
-  /// are durable in the log of this node.
-  bool apply_durable_only = false;
-  std::uint64_t seed = 0;  ///< the seed of the random election timeouts
-  TimePoint now;           ///< the current time
-  /// The versions that the driver, with its storage, transport and state machine, supports and allows. They must
-  /// include kOldestClusterVersion.
-  ///
-  /// If they allow more than all members are known to support, a leader with an empty log first asks the members for
-  /// theirs; see CoreStatus::awaits_floor.
-  MemberVersions versions = {{kOldestClusterVersion, 0}, kOldestClusterVersion};
-  /// See NodeOptions::cluster_exists.
-  bool cluster_exists = false;
-  /// The last CoreStatus::founder that the driver has stored; zero if there is none.
-  Incarnation founder = {};
-  /// The members get these attributes with the first configuration that can have any.
-  std::vector<MemberAttributes> first_attributes = {};
-  /// All first members are known to support and allow this cluster version. A new cluster begins at least with it.
-  std::uint32_t known_cluster_version = kOldestClusterVersion;
-  /// A leader raises a lower state machine version to this one before it takes commands, and waits for no member.
-  std::uint32_t state_machine_floor = 0;
-  /// The first leader of a cluster needs the votes of all first voters, because empty nodes cannot tell a first start
-  /// from lost disks. Set this if something else has recorded that the cluster is new. A majority is then enough.
-  bool bootstraps_with_majority = false;
-};
-
-/// Returns the recovered state for a log that is kept in memory, for programs that drive a Core without a Storage.
-///
-/// The log starts after `snapshot`, or with the first entry if there is none. Entries that the snapshot covers are
-/// ignored. The others must be contiguous, and the configurations among them must be valid.
-[[nodiscard]] LIBRAFT_EXPORT RecoveredState recovered_from(const Identity& identity, const Configuration& genesis,
-                                                           const HardState& hard_state, std::span<const Entry> entries,
-                                                           const std::optional<SnapshotMeta>& snapshot = {});
-
-/// How well the parts around a core work; see Core::set_health.
-struct Health {
-  /// The node announces it to its leader. With Impairment::no_space, a leader refuses commands. The core detects
-  /// Impairment::stalled_replication itself.
-  Impairment impairment = Impairment::none;
-  /// True if the impairment has lasted too long. A leader then hands over if another voter works. Unless it only
-  /// lacks space, the node does not campaign.
-  bool is_lasting = false;
-  /// Set it while space is short. The core then keeps at most this many bytes of entries that a snapshot covers.
-  std::optional<std::uint64_t> trailing_bytes_max = {};
-  /// True once the node has begun to stop. It announces that to its leader, and neither campaigns nor takes over.
-  bool is_stopping = false;
-
-  friend bool operator==(const Health&, const Health&) = default;
-};
 
 /// The protocol state of a node. Reading it is cheap.
 struct CoreStatus {
@@ -475,6 +528,7 @@ class LIBRAFT_EXPORT Core {
   /// Handles one event and replaces the contents of `out` with the resulting effects.
   ///
   /// `now` is the current time. If it is earlier than in the last call, the core uses the time of the last call.
+  /// The messages in `out` use only the kinds and fields of the committed cluster version.
   void step(TimePoint now, const Event& event, Effects& out);
 
   /// Says how well the storage and the state machine work, from the next step on. It has no effects, so pass a

@@ -50,14 +50,6 @@ enum class ProgressState {
 /// Returns the name of the state, such as "replicate".
 [[nodiscard]] LIBRAFT_EXPORT std::string_view to_string(ProgressState state);
 
-/// The reason why a running node cannot do its job.
-enum class Impairment {
-  none,                   ///< there is none
-  stalled_disk,           ///< a call of the storage does not return; see NodeOptions::disk_stall_max
-  stalled_state_machine,  ///< a call of the state machine does not return; see NodeOptions::apply_stall_max
-  no_space,               ///< the volume has no room for more commands
-  stalled_replication,    ///< heartbeats arrive, but entries do not; see CoreOptions::commit_stall_max
-};
 /// Returns the name of the impairment, such as "stalled_disk".
 [[nodiscard]] LIBRAFT_EXPORT std::string_view to_string(Impairment impairment);
 

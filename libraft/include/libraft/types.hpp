@@ -67,6 +67,15 @@ struct LogId {
   }
 };
 
+/// The reason why a running node cannot do its job.
+enum class Impairment {
+  none,                   ///< there is none
+  stalled_disk,           ///< a call of the storage does not return; see NodeOptions::disk_stall_max
+  stalled_state_machine,  ///< a call of the state machine does not return; see NodeOptions::apply_stall_max
+  no_space,               ///< the volume has no room for more commands
+  stalled_replication,    ///< heartbeats arrive, but entries do not; see CoreOptions::commit_stall_max
+};
+
 /// The clock type of all time points in the library. It is monotonic.
 ///
 /// It has no `now()`. The protocol receives the time from outside, so that tests and simulations can repeat a run.

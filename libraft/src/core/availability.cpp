@@ -29,7 +29,7 @@ bool stays_reachable(const State& state, NodeId id, const Progress& progress, co
 /// This extends §4.2.1 from the log to the state, because the voter that leaves may be deleted. A load that the state
 /// machine of the leader cannot keep up with holds up no change.
 bool can_serve(const State& state, const Progress& progress) {
-  if (!state.policy.reports_readiness) return true;
+  if (!state.reports_readiness) return true;
   if (progress.readiness().is_loading || progress.impairment() != Impairment::none) return false;
   return progress.match() >= state.configurations.newest().at.index &&
          (!progress.readiness().is_applying || state.applying.is_behind(state.timers.now));
@@ -52,7 +52,7 @@ void on_detour(State& state, const Detour& detour) {
 /// A round that ends within half an election timeout fits into a transfer, which may take a whole one.
 void watch_state_machine(Context& context) {
   State& state = context.state;
-  if (!state.policy.reports_readiness) return;
+  if (!state.reports_readiness) return;
   Applying& applying = state.applying;
   ApplyRound& round = applying.round;
   round.last = std::min(round.last, state.log.last().index);
@@ -64,8 +64,7 @@ void watch_state_machine(Context& context) {
 
 bool has_backlog(const State& state, LogIndex expected) {
   const Applying& applying = state.applying;
-  return state.policy.reports_readiness &&
-         applying.applied < std::max({applying.commit, applying.round.last, expected});
+  return state.reports_readiness && applying.applied < std::max({applying.commit, applying.round.last, expected});
 }
 
 }  // namespace libraft::core

@@ -23,7 +23,7 @@ void request_permit(Context& context) {
   // A node that has just lost its leader goes before those that have tried in vain.
   const auto* const follower = std::get_if<Follower>(&state.role);
   const bool is_urgent = follower != nullptr && follower->leader;
-  context.output.permit = is_urgent ? Output::Permit::request_urgently : Output::Permit::request;
+  context.effects.permit = is_urgent ? Effects::Permit::request_urgently : Effects::Permit::request;
 }
 
 }  // namespace
@@ -31,7 +31,7 @@ void request_permit(Context& context) {
 bool is_campaign_due(Context& context) {
   CampaignGate& gate = context.state.gate;
   const bool has_expired = context.state.timers.election <= context.now;
-  if (!context.state.policy.gates_campaigns) return has_expired;
+  if (!context.state.gates_campaigns) return has_expired;
   if (gate.until <= context.now) reset_gate(context);
   if (!has_expired) return false;
   if (gate.phase == Phase::idle) request_permit(context);
@@ -45,7 +45,7 @@ bool is_campaign_due(Context& context) {
 void on_campaign_permitted(Context& context) {
   if (context.state.gate.phase != Phase::waiting) return;
   context.state.gate.phase = Phase::permitted;
-  context.output.needs_time = true;
+  context.effects.needs_time = true;
 }
 
 /// Requests and replies use different connections, so the own pre-vote could overtake the grant. Both nodes would then
@@ -53,7 +53,7 @@ void on_campaign_permitted(Context& context) {
 void yield_to_candidate(Context& context) {
   State& state = context.state;
   CampaignGate& gate = state.gate;
-  if (!state.policy.gates_campaigns || gate.phase == Phase::campaigning) return;
+  if (!state.gates_campaigns || gate.phase == Phase::campaigning) return;
   if (gate.yielded_election == state.timers.election) return;
   reset_gate(context);
   gate.phase = Phase::yielding;
@@ -74,7 +74,7 @@ void settle_gate(Context& context) {
 void reset_gate(Context& context) {
   context.state.gate.phase = Phase::idle;
   context.state.gate.until = kNever;
-  context.output.permit = Output::Permit::release;
+  context.effects.permit = Effects::Permit::release;
 }
 
 /// When a process dies, thousands of quiescent groups wake at once, and their messages take longer than the turns of

@@ -1,7 +1,6 @@
 #include "core/context.hpp"
 
 #include "base/assert.hpp"
-#include "core/announcement.hpp"
 #include "core/attributes.hpp"
 
 #include <libraft/codec.hpp>
@@ -90,7 +89,7 @@ PersistId resting_on(const Context& context, Rests rests) {
 }
 
 bool is_loading(const State& state) {
-  if (!state.policy.reports_readiness) return false;
+  if (!state.reports_readiness) return false;
   const Applying& applying = state.applying;
   if (applying.applied < state.log.start().index) return true;
   return applying.applied < std::max(applying.first_commit, state.configurations.newest().at.index) &&
@@ -108,18 +107,19 @@ void send(Context& context, NodeId to, MessageBody body, Rests rests) {
 void reply(Context& context, const Routing& request, MessageBody body, Rests rests) {
   if (auto* answer = std::get_if<AppendEntriesReply>(&body)) {
     const State& state = context.state;
-    announce(state.versions, *answer);
-    announce(state.health.impairment, *answer);
-    announce(Readiness{state.applying.is_behind(context.now), state.health.is_stopping, is_loading(state)}, *answer);
-    if (answer->accepted && state.policy.reports_readiness) {
-      const CoreOptions& options = state.options;
-      announce(FollowerTimers{options.election_timeout, options.heartbeat_interval, state.may_quiesce()}, *answer);
+    Announcement& own = answer->announcement.emplace();
+    own.versions = state.versions;
+    own.impairment = state.health.impairment;
+    own.readiness = {state.applying.is_behind(context.now), state.health.is_stopping, is_loading(state)};
+    if (state.reports_readiness) {
+      own.timers = {state.options.election_timeout, state.options.heartbeat_interval, state.may_quiesce()};
     }
   }
   send(context, request.from, std::move(body), rests);
   Routing& route = context.effects.messages.back().message.route;
   route.to_incarnation = request.from_incarnation;
   route.exchange = request.exchange;
+  route.version = request.version;
 }
 
 }  // namespace libraft::core

@@ -14,13 +14,14 @@ namespace libraft::core {
 struct Context {
   State& state;
   Effects& effects;
-  Output& output;
   TimePoint real_now;                      ///< on the clock of the driver
   TimePoint now;                           ///< the time of the protocol, which stands still during quiescence
   std::optional<LogIndex> first_new = {};  ///< the first entry that this step appended
 
   void mark(Mark mark) const { state.marks.hit(mark); }
   [[nodiscard]] Leader* leader() { return std::get_if<Leader>(&state.role); }
+  /// Returns null unless this node leads and `id` is another member.
+  [[nodiscard]] Progress* follower(NodeId id) { return leader() == nullptr ? nullptr : leader()->followers.find(id); }
 };
 
 /// Returns the write of this step, and begins it if necessary.

@@ -4,6 +4,7 @@
 
 #include "base/assert.hpp"
 #include "base/overloaded.hpp"
+#include "codec/previous_wire.hpp"
 #include "core/admission.hpp"
 #include "core/availability.hpp"
 #include "core/campaign_gate.hpp"
@@ -20,7 +21,7 @@
 #include "core/leadership_transfer.hpp"
 #include "core/lost_entries.hpp"
 #include "core/membership.hpp"
-#include "core/notices.hpp"
+#include "core/options_change.hpp"
 #include "core/preferred_leader.hpp"
 #include "core/queries.hpp"
 #include "core/quiescence.hpp"
@@ -38,6 +39,11 @@ namespace libraft {
 using namespace core;
 
 namespace {
+
+/// on_message() handles these whatever their term is.
+template <class Body>
+concept WithoutTermGate =
+    libraft::detail::OneOf<Body, PreVote, PreVoteReply, ProbeRequest, ProbeReply, RpcRequest, RpcReply>;
 
 /// Tells the sender of a request with an older term about the current one (§3.3).
 void answer_stale_request(Context& context, const Message& message) {
@@ -58,8 +64,7 @@ void answer_stale_request(Context& context, const Message& message) {
                  [&](const ReadIndex& request) {
                    answer(ReadIndexReply{term, request.number, false, {}});
                  },
-                 [](const PreVote&) { RAFT_ASSERT(false, "pre-votes do not pass the term gate"); },
-                 [](const PreVoteReply&) { RAFT_ASSERT(false, "pre-votes do not pass the term gate"); },
+                 [](const WithoutTermGate auto&) { RAFT_ASSERT(false, "this kind does not pass the term gate"); },
                  [&](const RequestVoteReply& body) { on_stale_vote_reply(context, body); },
                  // Other stale replies are dropped.
                  [](const AppendEntriesReply&) {},
@@ -104,8 +109,7 @@ void handle_message(Context& context, const Message& message) {
                  [&](const InstallSnapshotReply& body) { on_install_snapshot_reply(context, route, body); },
                  [&](const TimeoutNow&) { on_timeout_now(context, route); },
                  [](const TimeoutNowReply&) {},
-                 [](const PreVote&) { RAFT_ASSERT(false, "pre-votes do not pass the term gate"); },
-                 [](const PreVoteReply&) { RAFT_ASSERT(false, "pre-votes do not pass the term gate"); },
+                 [](const WithoutTermGate auto&) { RAFT_ASSERT(false, "this kind does not pass the term gate"); },
                  [&](const ReadIndex& body) { on_read_index(context, route, body); },
                  [&](const ReadIndexReply& body) { on_read_index_reply(context, body); },
              },
@@ -136,9 +140,13 @@ bool is_refused(Context& context, const Message& message) {
 /// Compares terms first (§3.3): the node takes over a higher term, and answers or drops a message with a lower one.
 void on_message(Context& context, const Message& message) {
   if (term_of(message.body).value > kNumberMax) return;  // no term would be left after it
-  if (is_refused(context, message)) return;
+  if (is_rpc(message.body) || is_refused(context, message)) return;
   learn_of_cluster(context.state, message);
   on_heard(context, message);
+  if (std::holds_alternative<ProbeRequest>(message.body)) {
+    return reply(context, message.route, ProbeReply{context.state.term}, Rests::on_term_write);
+  }
+  if (std::holds_alternative<ProbeReply>(message.body)) return;
   if (const auto* request = std::get_if<PreVote>(&message.body)) return on_pre_vote(context, message.route, *request);
   if (const auto* answer = std::get_if<PreVoteReply>(&message.body)) {
     return on_pre_vote_reply(context, message.route, *answer);
@@ -198,11 +206,12 @@ void on_step_down_requested(Context& context) {
 }
 
 void handle(Context& context, const Event& event) {
+  State& state = context.state;
   std::visit(base::Overloaded{
                  [&](const TimeAdvanced&) { on_time_advanced(context); },
                  [&](const MessageReceived& received) { on_message(context, received.message); },
                  [&](const Persisted& done) {
-                   context.state.log.add_padding(done.padding_bytes);
+                   state.log.add_padding(done.padding_bytes);
                    on_persisted(context, done.upto);
                  },
                  [&](const LogRead& read) { on_log_read(context, read); },
@@ -220,6 +229,32 @@ void handle(Context& context, const Event& event) {
                    on_peer_changed(context, change);
                  },
                  [&](const StepDownRequested&) { on_step_down_requested(context); },
+                 [&](const HealthChanged& change) {
+                   state.health = change.health;
+                   context.effects.needs_time = true;
+                 },
+                 [&](const PeerRepairing& peer) {
+                   on_log_under_repair(state, {peer.node, peer.incarnation}, peer.entry);
+                 },
+                 [&](const LossAccepted&) { accept_loss(state); },
+                 [&](const CommitAwaited& wait) {
+                   if (Progress* progress = context.follower(wait.follower)) progress->read_confirmed(wait.index);
+                 },
+                 [&](const SnapshotOffered& offer) { on_snapshot_offered(context, offer); },
+                 [&](const SnapshotCostChanged& cost) { state.snapshots.cost = cost.bytes; },
+                 [&](const SnapshotPermitted& permit) { on_snapshot_permitted(context, permit.follower); },
+                 [&](const CampaignPermitted&) { on_campaign_permitted(context); },
+                 [&](const VotersAnswered&) { on_voters_answered(context); },
+                 [&](const RoundEnded& round) { on_round_ended(context, round); },
+                 [&](const PreferenceChanged& change) { on_preference_changed(context, change.leader); },
+                 [&](const LiveOptionsChanged& options) { on_options_changed(context, options.change); },
+                 [&](const LogHeld& hold) { state.snapshots.held_from = hold.from; },
+                 [&](const LogMeasured& part) { state.log.set_data_bytes(part.after, part.last, part.data_bytes); },
+                 [&](const Detour& detour) { on_detour(state, detour); },
+                 [&](const Closing&) {
+                   reset_gate(context);
+                   if (context.leader() != nullptr) wake_followers(context);
+                 },
              },
              event);
 }
@@ -273,9 +308,10 @@ void on_event(Context& context, const Event& event) {
   State& state = context.state;
   context.effects.clear();
   wake_for(context, event);
+  if (is_passive(event)) return handle(context, event);
   const auto* const received = std::get_if<MessageReceived>(&event);
-  context.output.is_dropped = received != nullptr && is_rival_pre_vote(context, received->message);
-  if (context.output.is_dropped) return;
+  context.effects.is_dropped = received != nullptr && is_rival_pre_vote(context, received->message);
+  if (context.effects.is_dropped) return;
   state.timers.now = context.now;
   const Milestones before(state);
   const TimePoint heartbeat_due = state.timers.heartbeat;
@@ -292,8 +328,8 @@ void on_event(Context& context, const Event& event) {
   check_state(state);
 }
 
-Context begin_step(State& state, TimePoint now, Effects& effects, Output& output) {
-  return {state, effects, output, now, std::max(state.timers.now, protocol_time(state, now))};
+Context begin_step(State& state, TimePoint now, Effects& effects) {
+  return {state, effects, now, std::max(state.timers.now, protocol_time(state, now))};
 }
 
 /// The public header names only a reader of the state. The state itself is never const.
@@ -302,9 +338,9 @@ State& writable_state(Core& core) {
 }
 
 /// For the public functions, whose callers know when to pass a TimeAdvanced.
-void notify(Core& core, TimePoint now, Notice notice) {
+void notify(Core& core, TimePoint now, const Event& passive) {
   Effects none;
-  static_cast<void>(step(core, now, std::move(notice), none));
+  step(core, now, passive, none);
 }
 
 }  // namespace
@@ -313,6 +349,13 @@ namespace core {
 
 State::State(const base::CoreSettings& settings, const CoreStart& start)
     : options(settings),
+      quiescence_interval(start.quiescence_interval),
+      preferred_leader(start.preferred_leader),
+      gates_campaigns(start.gates_campaigns),
+      reports_readiness(start.reports_readiness),
+      omits_replies(start.omits_replies),
+      shares_log(start.shares_log),
+      stored_commit(start.stored_commit),
       self(start.recovered.identity.node),
       incarnation(start.recovered.identity.incarnation),
       versions(start.versions),
@@ -328,6 +371,7 @@ State::State(const base::CoreSettings& settings, const CoreStart& start)
   const LogIndex covered = snapshots.newest ? snapshots.newest->last.index : LogIndex{};
   applying.commit = applying.handed_out = applying.applied = std::max(covered, start.applied);
   applying.durable_only = start.apply_durable_only;
+  if (reports_readiness) applying.round.last = log.last().index;
   founder = committed_founder(*this);
   cluster_exists = start.cluster_exists || start.founder != Incarnation{};
   random.state = start.seed;
@@ -336,25 +380,17 @@ State::State(const base::CoreSettings& settings, const CoreStart& start)
   timers.leader_lost = start.now - options.election_timeout;
 }
 
-Core make_core(const base::CoreSettings& settings, const CoreStart& start, const Policy& policy,
-               const Tombstone& tombstone) {
+Core make_core(const base::CoreSettings& settings, const CoreStart& start, const Tombstone& tombstone) {
   Core core(settings, start);
   State& state = writable_state(core);
   state.options = settings;
-  state.policy = policy;
   state.tombstone = tombstone;
-  if (policy.reports_readiness) state.applying.round.last = state.log.last().index;
-  begin_preference(state);
   return core;
 }
 
-Output step(Core& core, TimePoint now, const Input& input, Effects& effects) {
-  Output output;
-  Context context = begin_step(writable_state(core), now, effects, output);
-  std::visit(base::Overloaded{[&](const Event& event) { on_event(context, event); },
-                              [&](const Notice& notice) { on_notice(context, notice); }},
-             input);
-  return output;
+void step(Core& core, TimePoint now, const Event& event, Effects& effects) {
+  Context context = begin_step(writable_state(core), now, effects);
+  on_event(context, event);
 }
 
 }  // namespace core
@@ -363,10 +399,10 @@ Core::Core(const CoreOptions& options, const CoreStart& start) : state_(std::mak
   RAFT_ASSERT(state_->self != NodeId{}, "a node has an id");
   RAFT_ASSERT(start.versions.supports(state_->known_versions), "a node supports the versions that it may begin with");
   Effects effects;
-  Output output;
-  Context context = begin_step(*state_, start.now, effects, output);
+  Context context = begin_step(*state_, start.now, effects);
   arm_election(context);
   begin_loss(context, start.recovered.loss);
+  begin_preference(*state_);
   if (state_->vote) context.mark(Mark::restart_with_vote);
   if (state_->snapshots.newest) context.mark(Mark::restart_with_snapshot);
   if (state_->log.last().index > state_->applying.commit) context.mark(Mark::restart_with_log);
@@ -383,9 +419,15 @@ Core& Core::operator=(Core&&) noexcept = default;
 Core::~Core() = default;
 
 void Core::step(TimePoint now, const Event& event, Effects& out) {
-  Output output;  // stays empty without a Policy
-  Context context = begin_step(*state_, now, out, output);
-  on_event(context, event);
+  const auto* const received = std::get_if<MessageReceived>(&event);
+  if (received != nullptr && codec::is_of_previous_wire(received->message)) {
+    MessageReceived plain = *received;
+    codec::from_wire(plain.message);
+    core::step(*this, now, std::move(plain), out);
+  } else {
+    core::step(*this, now, event, out);
+  }
+  for (Outgoing& sent : out.messages) codec::to_wire(committed_configuration().value.versions.cluster, sent.message);
 }
 
 void Core::set_health(const Health& health) {

@@ -177,7 +177,8 @@ void on_connection_lost(Context& context, NodeId peer) {
   const auto* follower = std::get_if<Follower>(&state.role);
   if (follower == nullptr || follower->leader != peer || !state.options.pre_vote) return;
   // Connections that close again and again must not cause an election each time.
-  if (context.now - state.timers.leader_lost < state.options.election_timeout / 4) return;
+  const bool was_lost_before = state.timers.lost_term != Term{};
+  if (was_lost_before && context.now - state.timers.leader_lost < state.options.election_timeout / 4) return;
   context.mark(Mark::leader_connection_lost);
   note_leader_lost(context);
   state.timers.hurried_rounds = kHurriedRoundsMax;
@@ -191,8 +192,6 @@ void campaign(Context& context, bool is_transfer) {
 
 void on_pre_vote(Context& context, const Routing& route, const PreVote& request) {
   const State& state = context.state;
-  // Term zero is a probe: an empty node asks whether the cluster exists, and the route of the reply tells it.
-  if (request.term == Term{}) return reply(context, route, PreVoteReply{state.term, {}, false}, Rests::on_term_write);
   on_log_shown(context, {route.from, route.from_incarnation}, Term{request.term.value - 1}, request.last);
   const bool is_unfit =
       is_second_founding(context, request.last) || lacks_lost_entries(context, request.last, pre_vote_floor(state));
@@ -209,7 +208,6 @@ void on_pre_vote(Context& context, const Routing& route, const PreVote& request)
 }
 
 void on_pre_vote_reply(Context& context, const Routing& route, const PreVoteReply& answer) {
-  if (answer.proposed == Term{}) return;  // answers a probe
   note_round_trip(context);
   auto* candidate = std::get_if<PreCandidate>(&context.state.role);
   const bool is_asking = candidate != nullptr && answer.proposed.value == context.state.term.value + 1;

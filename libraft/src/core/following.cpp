@@ -102,7 +102,7 @@ void on_append_entries(Context& context, const Routing& route, const AppendEntri
   notice_own_loss(context, request);
   if (!is_well_formed(request) || !has_previous(context, request.previous)) return refuse(context, route, request);
   const LogIndex proven{request.previous.index.value + request.entries.size()};
-  if (state.applying.commit < state.policy.stored_commit.index) {
+  if (state.applying.commit < state.stored_commit.index) {
     const auto contradicts = [&context](const Entry& entry) { return contradicts_stored_commit(context, entry.id); };
     if (std::any_of(request.entries.begin(), request.entries.end(), contradicts)) return;
   }

@@ -106,7 +106,7 @@ void advance_transfer(Context& context) {
   if (transfer.asked_at && context.now - *transfer.asked_at < heartbeat_interval(context)) return;
   context.mark(transfer.asked_at ? Mark::transfer_asked_again : Mark::transfer_asked);
   transfer.asked_at = context.now;
-  if (context.state.policy.reports_readiness) target->commit_awaited(target->match());
+  if (context.state.reports_readiness) target->commit_awaited(target->match());
   send(context, transfer.target, TimeoutNow{context.state.term}, Rests::on_term_write);
   context.effects.messages.back().message.route.to_incarnation = target->disk();  // no other one has the log
 }

@@ -117,10 +117,10 @@ void settle_loss(Context& context) {
 // Each leader of that term or a later one has a committed entry (§3.6.3), unless a majority has lost it.
 bool contradicts_stored_commit(Context& context, LogId of_leader) {
   const Log& log = context.state.log;
-  const LogId stored = context.state.policy.stored_commit;
+  const LogId stored = context.state.stored_commit;
   if (of_leader.index < log.start().index || !log.matches(stored)) return false;
   const bool differs = of_leader.index <= stored.index ? !log.matches(of_leader) : of_leader.term < stored.term;
-  if (differs) context.output.lost_commit = stored;
+  if (differs) context.effects.lost_commit = stored;
   return differs;
 }
 

@@ -23,8 +23,8 @@ void on_log_named(Context& context, const AppendEntries& request);
 /// Ends the loss and the suspicion if the log has caught up.
 void settle_loss(Context& context);
 
-/// Returns true if a leader that has the entry `of_leader` lacks Policy::stored_commit, and reports that in the output.
-/// The node must then keep its log.
+/// Returns true if a leader that has the entry `of_leader` lacks CoreStart::stored_commit, and reports that in the
+/// effects. The node must then keep its log.
 [[nodiscard]] bool contradicts_stored_commit(Context& context, LogId of_leader);
 
 }  // namespace libraft::core

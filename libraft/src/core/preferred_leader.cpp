@@ -23,12 +23,12 @@ std::optional<NodeId> leader_of_term(const State& state) {
 }
 
 bool has_ranks(const State& state) {
-  return state.policy.preferred_leader || !state.configuration().attributes.empty();
+  return state.preferred_leader || !state.configuration().attributes.empty();
 }
 
 std::pair<std::uint32_t, bool> rank_of(const State& state, NodeId id) {
   const std::uint32_t priority = priority_of(state.configuration(), id);
-  return {priority, priority != 0 && state.policy.preferred_leader == id};
+  return {priority, priority != 0 && state.preferred_leader == id};
 }
 
 struct Successor {
@@ -61,7 +61,7 @@ std::optional<Successor> fit_successor(const Context& context) {
 }
 
 bool has_highest_rank(const State& state) {
-  if (state.configuration().attributes.empty()) return state.policy.preferred_leader == state.self;
+  if (state.configuration().attributes.empty()) return state.preferred_leader == state.self;
   const std::vector<Peer>& voters = state.configuration().voters;
   return std::all_of(voters.begin(), voters.end(), [&](const Peer& voter) {
     return voter.id == state.self || rank_of(state, voter.id) < rank_of(state, state.self);
@@ -82,7 +82,7 @@ void on_voters_answered(Context& context) {
   if (!state.preference.first_term) return;
   state.preference.first_term.reset();
   state.timers.election = std::min(state.timers.election, context.now);
-  context.output.needs_time = true;
+  context.effects.needs_time = true;
 }
 
 void watch_preferred_leader(Context& context) {
@@ -108,6 +108,10 @@ void distrust(Context& context, NodeId leader) {
   auto& distrusted_until = context.state.preference.distrusted_until;
   std::erase_if(distrusted_until, [&](const auto& each) { return each.second <= context.real_now; });
   distrusted_until[leader] = context.real_now + kHandoverTimeoutsMax * context.state.options.election_timeout;
+}
+
+void on_preference_changed(Context& context, NodeId leader) {
+  if (std::exchange(context.state.preferred_leader, leader) != leader) reset_preference(context);
 }
 
 void reset_preference(Context& context) {
@@ -150,8 +154,7 @@ void consider_handover(Context& context) {
   handover_at = kNever;
   preference.wait_timeouts = std::min(2 * preference.wait_timeouts, kHandoverTimeoutsMax);
   preference.forgiven_at = now + 2 * kHandoverTimeoutsMax * timeout;
-  context.output.handover = successor->id;
-  context.output.is_by_priority = is_by_priority;
+  context.effects.handover = TransferDue{successor->id, is_by_priority};
 }
 
 bool is_handover_near(const Context& context) {

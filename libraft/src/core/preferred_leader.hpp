@@ -1,5 +1,5 @@
 // Brings leadership to the voter of the highest rank, by an early election or by a transfer (thesis §3.10). The rank is
-// the priority of a voter; among equal ones, Policy::preferred_leader is the highest. No vote depends on it.
+// the priority of a voter; among equal ones, CoreStart::preferred_leader is the highest. No vote depends on it.
 //
 // The waits are on the clock of the driver, so they also pass during quiescence.
 #pragma once
@@ -12,6 +12,7 @@ namespace libraft::core {
 void begin_preference(State& state);
 /// On that node, once after its start: all voters are up and none leads, so the election timeout expires now.
 void on_voters_answered(Context& context);
+void on_preference_changed(Context& context, NodeId leader);
 /// After each event: notes whether a node of a higher rank leads, and whether it does so well.
 void watch_preferred_leader(Context& context);
 /// The entries of this leader do not arrive. For a while, its rank gets it neither a transfer nor an early election.

@@ -1,7 +1,6 @@
 // The state of one follower, as its leader knows it.
 #pragma once
 
-#include "core/announcement.hpp"
 #include "core/inflight_window.hpp"
 #include "core/snapshot_window.hpp"
 

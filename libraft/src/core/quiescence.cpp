@@ -14,19 +14,6 @@ TimePoint later_by(TimePoint time, Duration wait) {
   return time > kNever - wait ? kNever : time + wait;
 }
 
-/// A time of quiescence counts as at most a quarter of an election timeout. So the next heartbeat is due at once, and
-/// the pauses that the core keeps between two attempts end although the node is rarely awake.
-void wake(Context& context) {
-  Quiescence& quiescence = context.state.quiescence;
-  quiescence.heartbeat.reset();
-  if (!quiescence.is_quiescent()) return;
-  const Duration counted = context.state.options.election_timeout / 4;
-  quiescence.lag += std::max(context.real_now - quiescence.since - counted, Duration::zero());
-  quiescence.since = quiescence.wake_at = kNever;
-  quiescence.has_just_woken = context.leader() != nullptr;
-  context.now = std::max(context.now, protocol_time(context.state, context.real_now));
-}
-
 /// The report that a peer is reachable again may get lost. A reply that is too recent to be a late one says the same.
 void take_reply_as_report(Context& context, NodeId from) {
   auto& unreachable = context.state.quiescence.unreachable;
@@ -60,6 +47,12 @@ void wake_for_peer(Context& context, const PeerChanged& change) {
   if (!quiescence.is_quiescent() || !is_lost || quiescence.unreachable.size() > 1) return wake(context);
   // The groups that this peer led need the processor first. Any request still wakes this one.
   quiescence.wake_at = std::min(quiescence.wake_at, later_by(context.real_now, state.options.election_timeout));
+}
+
+/// A probe proves nothing, so it names no founder.
+void send_probe(Context& context, NodeId to) {
+  send(context, to, ProbeRequest{}, Rests::on_nothing);
+  context.effects.messages.back().message.route.founder = {};
 }
 
 TimePoint probe_at(const State& state) {
@@ -127,17 +120,22 @@ void wake_for(Context& context, const Event& event) {
                  [](const SnapshotSaved&) {},
                  [](const SnapshotChunkStored&) {},
                  [](const SnapshotSendFailed&) {},
+                 [](const PassiveEvent auto&) {},
              },
              event);
 }
 
-void wake_for_notice(Context& context) {
-  wake(context);
-}
-
-void on_rpc_received(Context& context, const RpcReceived& rpc) {
-  if (rpc.is_reply) take_reply_as_report(context, rpc.from);
-  wake(context);
+/// A time of quiescence counts as at most a quarter of an election timeout. So the next heartbeat is due at once, and
+/// the pauses that the core keeps between two attempts end although the node is rarely awake.
+void wake(Context& context) {
+  Quiescence& quiescence = context.state.quiescence;
+  quiescence.heartbeat.reset();
+  if (!quiescence.is_quiescent()) return;
+  const Duration counted = context.state.options.election_timeout / 4;
+  quiescence.lag += std::max(context.real_now - quiescence.since - counted, Duration::zero());
+  quiescence.since = quiescence.wake_at = kNever;
+  quiescence.has_just_woken = context.leader() != nullptr;
+  context.now = std::max(context.now, protocol_time(context.state, context.real_now));
 }
 
 void probe_silent_leader(Context& context) {
@@ -146,7 +144,7 @@ void probe_silent_leader(Context& context) {
   if (state.quiescence.is_quiescent() || due == kNever || context.now < due) return;
   state.quiescence.probed_at = context.now;
   state.quiescence.heartbeat.reset();
-  context.output.probes.push_back(*std::get<Follower>(state.role).leader);
+  send_probe(context, *std::get<Follower>(state.role).leader);
 }
 
 void on_heartbeats_sent(Context& context, bool needs_replies) {
@@ -184,7 +182,7 @@ bool is_last_heartbeat_due(const Context& context) {
 /// confirmed the same round of reads (§6.4). Each further heartbeat is answered.
 bool is_reply_needless(Context& context, const AppendEntries& request) {
   State& state = context.state;
-  if (!state.policy.omits_replies || !state.may_quiesce()) return false;
+  if (!state.omits_replies || !state.may_quiesce()) return false;
   std::optional<std::uint64_t>& round = std::get<Follower>(state.role).acknowledged_round;
   const bool is_round_confirmed = round == request.read_sequence;
   round = request.entries.empty() ? std::nullopt : std::optional(request.read_sequence);
@@ -197,8 +195,9 @@ bool is_reply_needless(Context& context, const AppendEntries& request) {
 void wake_followers(Context& context) {
   if (!context.state.may_quiesce()) return;
   wake(context);
-  context.output.probes = members(context.state.configuration());
-  std::erase(context.output.probes, context.state.self);
+  for (const NodeId id : members(context.state.configuration())) {
+    if (id != context.state.self) send_probe(context, id);
+  }
 }
 
 void on_round_ended(Context& context, const RoundEnded& round) {
@@ -206,7 +205,7 @@ void on_round_ended(Context& context, const RoundEnded& round) {
   const bool is_idle = !round.is_busy && has_nothing_to_do(context);
   if (is_idle == quiescence.is_quiescent()) return;
   if (!is_idle) return wake(context);
-  const Duration interval = context.state.policy.quiescence_interval;
+  const Duration interval = context.state.quiescence_interval;
   quiescence.since = context.real_now;
   quiescence.wake_at = later_by(context.real_now, interval);
   if (context.leader() == nullptr) quiescence.wake_at = later_by(quiescence.wake_at, interval);

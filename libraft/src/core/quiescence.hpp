@@ -8,7 +8,7 @@
 //   no answer. The entries that wake a group count as a heartbeat too (§3.4). So a lone command takes six messages.
 // - A follower that is awake and misses a heartbeat sends a probe, which wakes its leader.
 //
-// All functions do nothing without Policy::quiescence_interval.
+// All functions do nothing without CoreStart::quiescence_interval.
 #pragma once
 
 #include "core/context.hpp"
@@ -26,9 +26,7 @@ namespace libraft::core {
 
 /// Wakes the node if `event` needs its timers. Call it before the event is handled, because it can move `context.now`.
 void wake_for(Context& context, const Event& event);
-/// Does the same for a notice that needs the timers.
-void wake_for_notice(Context& context);
-void on_rpc_received(Context& context, const RpcReceived& rpc);
+void wake(Context& context);
 /// On a follower: probes a leader whose heartbeat is late.
 void probe_silent_leader(Context& context);
 /// On a leader, with each periodic heartbeat.

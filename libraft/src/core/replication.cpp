@@ -2,7 +2,6 @@
 
 #include "base/assert.hpp"
 #include "core/admission.hpp"
-#include "core/announcement.hpp"
 #include "core/availability.hpp"
 #include "core/cluster_version.hpp"
 #include "core/followers.hpp"
@@ -166,7 +165,11 @@ void on_acknowledged_refused(Context& context, NodeId from, Progress& progress, 
 }
 
 /// A follower with shorter timers than this leader would time out before the next heartbeat (§3.9).
-void take_timers(Context& context, Progress& progress, const FollowerTimers& timers) {
+void take_timers(Context& context, Progress& progress, FollowerTimers timers) {
+  // Any number may come from the network. Up to this one, which is 36 years, a small multiple does not overflow.
+  constexpr Duration kTimerMax{std::int64_t{1} << 60};
+  timers.election_timeout = std::clamp(timers.election_timeout, Duration::zero(), kTimerMax);
+  timers.heartbeat_interval = std::clamp(timers.heartbeat_interval, Duration::zero(), kTimerMax);
   progress.set_timers(timers);
   const Duration wanted = timers.heartbeat_interval;
   if (wanted == Duration::zero() || wanted >= context.state.options.heartbeat_interval) return;
@@ -207,9 +210,10 @@ void on_append_entries_reply(Context& context, const Routing& route, const Appen
   const std::uint64_t round = answer.read_sequence <= leader->read_sequence ? answer.read_sequence : 0;
   progress->heard(context.now, round);
   arm_quorum_check(context);
-  progress->set_versions(announcement_in(answer));
-  progress->set_impairment(impairment_in(answer));
-  Readiness readiness = readiness_in(answer);
+  const Announcement announcement = answer.announcement.value_or(Announcement{});
+  progress->set_versions(announcement.versions);
+  progress->set_impairment(announcement.impairment);
+  Readiness readiness = announcement.readiness;
   // A late reply may be older than the snapshot or the entries that the follower loads.
   if (!answer.accepted || answer.match < progress->match()) readiness.is_loading |= progress->readiness().is_loading;
   progress->set_readiness(readiness);
@@ -222,7 +226,7 @@ void on_append_entries_reply(Context& context, const Routing& route, const Appen
   if (answer.accepted) {
     if (!progress->is_current(round)) return context.mark(Mark::acknowledgement_before_loss);
     if (answer.match <= log.last().index) progress->accepted(answer.match, log.last().index);
-    return take_timers(context, *progress, timers_in(answer));
+    return take_timers(context, *progress, announcement.timers);
   }
   // The logs agree at most up to the hint. If the terms differ there, no entry of that term agrees (§3.5).
   const LogIndex bound = std::min({answer.hint.index, answer.rejected, log.last().index});

@@ -94,7 +94,7 @@ LogIndex compaction_point(Context& context, const SnapshotMeta& snapshot) {
   };
   const LogIndex lowest = context.state.log.sizes().lowest_within(covered, trailing_bytes_max(context.state));
   LogIndex trailing = behind(options.trailing_entries);
-  if (context.state.policy.shares_log) {
+  if (context.state.shares_log) {
     constexpr std::uint64_t kTrailingEntryBytes = 1024;
     const std::uint64_t bytes_max = std::min<std::uint64_t>(options.trailing_entries, UINT32_MAX) * kTrailingEntryBytes;
     trailing = std::max(trailing, context.state.log.sizes().lowest_within(covered, bytes_max));
@@ -315,7 +315,7 @@ void on_install_snapshot_reply(Context& context, const Routing& route, const Ins
   if (reply.installed) {
     const LogIndex last = context.state.log.last().index;
     const bool is_news = reply.last.index <= last && progress->accepted(reply.last.index, last);
-    if (is_news && context.state.policy.reports_readiness) progress->expect_loading();
+    if (is_news && context.state.reports_readiness) progress->expect_loading();
     // It may be an earlier snapshot than the one that is being sent. Then entries are enough from now on.
     const bool has_next = reply.last.index <= last && reply.last.index >= context.state.log.start().index;
     if (has_next && progress->snapshot() != nullptr) progress->become_probe();
@@ -340,6 +340,24 @@ void on_install_snapshot_reply(Context& context, const Routing& route, const Ins
   if (!progress->part_answered()) return;  // repeat_snapshot_chunks() repeats lost parts
   context.mark(Mark::snapshot_chunks_reordered);
   progress->repeat_parts(context.state.options, context.now);
+}
+
+void on_snapshot_offered(Context& context, const SnapshotOffered& offer) {
+  RAFT_ASSERT(offer.snapshot.last.index <= context.state.applying.commit,
+              "a snapshot holds committed entries only (§5.1)");
+  Progress* const progress = context.follower(offer.follower);
+  if (progress == nullptr || progress->snapshot() == nullptr) return;
+  progress->become_snapshot(offer.snapshot, context.state.options, context.now);
+  context.effects.needs_time = true;
+}
+
+/// The pauses between the attempts have grown during the wait. A follower keeps what it has stored.
+void on_snapshot_permitted(Context& context, NodeId follower) {
+  const Progress* const progress = context.follower(follower);
+  if (progress == nullptr || progress->snapshot() == nullptr) return;
+  const SendingSnapshot& sending = *progress->snapshot();
+  const std::optional<SnapshotMeta>& newest = context.state.snapshots.newest;
+  on_snapshot_offered(context, {follower, sending.stored == 0 && newest ? *newest : sending.meta});
 }
 
 void on_snapshot_send_failed(Context& context, const SnapshotSendFailed& failed) {

@@ -27,6 +27,8 @@ void send_snapshot_chunks(Context& context, NodeId to, Progress& progress);
 void repeat_snapshot_chunks(Context& context, Progress& progress);
 void on_install_snapshot_reply(Context& context, const Routing& route, const InstallSnapshotReply& answer);
 void on_snapshot_send_failed(Context& context, const SnapshotSendFailed& failed);
+void on_snapshot_offered(Context& context, const SnapshotOffered& offer);
+void on_snapshot_permitted(Context& context, NodeId follower);
 
 // Receiving from the leader of the current term.
 void on_install_snapshot(Context& context, const Routing& route, const InstallSnapshot& request);

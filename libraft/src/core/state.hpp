@@ -246,7 +246,7 @@ struct Applying {
   bool durable_only = false;
   RequestId log_read;        ///< reads entries to apply from storage; zero: none
   UnappliedBytes unapplied;  ///< handed out and not applied
-  ApplyRound round;          ///< stays empty without Policy::reports_readiness
+  ApplyRound round;          ///< stays empty without CoreStart::reports_readiness
   LogIndex first_commit;     ///< that a leader has sent with entries since the start; see is_loading()
 
   /// See Availability::applying.
@@ -337,7 +337,15 @@ struct State {
   State(const base::CoreSettings& settings, const CoreStart& start);
 
   base::CoreSettings options;
-  Policy policy;
+  // See CoreStart.
+  Duration quiescence_interval;
+  std::optional<NodeId> preferred_leader;
+  bool gates_campaigns;
+  bool reports_readiness;
+  bool omits_replies;
+  bool shares_log;
+  LogId stored_commit;
+
   NodeId self;
   Incarnation incarnation;
   MemberVersions versions;                         ///< of this node
@@ -376,7 +384,7 @@ struct State {
 
   [[nodiscard]] Disk disk() const { return {self, incarnation}; }
   [[nodiscard]] LogLoss loss() const { return {lost_last, suspicion.has_value()}; }
-  [[nodiscard]] bool may_quiesce() const { return policy.quiescence_interval != Duration::zero(); }
+  [[nodiscard]] bool may_quiesce() const { return quiescence_interval != Duration::zero(); }
   /// The configuration in force.
   [[nodiscard]] const Configuration& configuration() const { return configurations.newest().value; }
 

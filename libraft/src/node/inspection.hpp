@@ -64,7 +64,7 @@ struct CoreStep {
   const Effects& effects;
   const CoreStatus& before;
   const CoreStatus& after;
-  bool omits_replies = false;  ///< see core::Policy
+  bool omits_replies = false;  ///< see CoreStart
   core::Tombstone tombstone = {};
   bool is_loss_accepted = false;  ///< RaftNode::accept_loss was called for this core
 };

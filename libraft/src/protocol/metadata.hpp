@@ -40,7 +40,7 @@ struct Metadata {
   std::uint64_t plain_snapshot = 0;
   /// The finding that has stopped this replica, until a person decides.
   std::optional<Divergence> outvoted = {};
-  /// A recent committed entry, or zero; see core::Policy::stored_commit.
+  /// A recent committed entry, or zero; see CoreStart::stored_commit.
   LogId commit = {};
   /// The digest of the own address at which this node is known to be no copy, or zero; see Addresses.
   std::uint64_t address = 0;

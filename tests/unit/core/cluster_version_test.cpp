@@ -1,5 +1,4 @@
 // When a leader raises the versions of its cluster.
-#include "core/announcement.hpp"
 #include "core/queries.hpp"
 #include "support/catch.hpp"
 #include "support/membership.hpp"
@@ -27,7 +26,7 @@ Versions versions_beside(Versions learner) {
   const CoreStatus status = leader.status();
   REQUIRE(status.role == Role::leader);
   AppendEntriesReply reply{status.term, true, status.log_last.index, {}, {}, 0};
-  core::announce({learner, learner.cluster}, reply);
+  reply.announcement = Announcement{{learner, learner.cluster}};
   step(received(2, 1, reply));
   return leader.configuration().value.versions;
 }
@@ -71,7 +70,7 @@ TEST_CASE("a leader raises old data to the floor in its next configuration, and 
 
   // Node 3 stays silent.
   AppendEntriesReply reply{{2}, true, leader.status().log_last.index, {}, {}, 0};
-  core::announce(start.versions, reply);
+  reply.announcement = Announcement{start.versions};
   step(received(2, 1, reply));
   const ConfigurationAt risen = leader.configuration();
   CHECK(risen.at == LogId{{3}, {2}});

@@ -20,10 +20,10 @@ bool votes_for(LogId candidate_last, Incarnation founder = kFounder, Incarnation
   identity.incarnation = kOwnDisk;
   CoreStart start;
   start.recovered = recovered_from(identity, members, {Term{1}, {}}, log_of({1}));
-  Core node = core::make_core({}, start, {}, kRemoved);
+  Core node = core::make_core({}, start, kRemoved);
   Effects effects;
   const RequestVote request{Term{3}, candidate_last, true};
-  static_cast<void>(core::step(node, {}, received(1, 2, request), effects));
+  node.step({}, received(1, 2, request), effects);
   return node.status().vote == NodeId{1};
 }
 

@@ -20,9 +20,8 @@ namespace libraft::test {
 /// Records the events and failures that a part reports.
 struct RecordingEvents final : node::EventSink {
   void deliver(protocol::Input&& input) override {
-    const auto* const for_core = std::get_if<core::Input>(&input);
-    const auto* const event = for_core == nullptr ? nullptr : std::get_if<Event>(for_core);
-    if (event == nullptr) return;
+    const auto* const event = std::get_if<Event>(&input);
+    if (event == nullptr || core::is_passive(*event)) return;
     events.push_back(*event);
     if (on_event) on_event(events.back());
   }

@@ -12,7 +12,7 @@ TEST_CASE("a learner or a new disk that gets a vote before its state machine has
   const Incarnation disk{GENERATE(33u, 44u)};
   Recorded stage({kOne, kTwo, kThree});
   stage.commit(kOne, 3);
-  stage.memory(kOne).policy.reports_readiness = true;
+  stage.memory(kOne).reports_readiness = true;
   testkit::ServingCheck check(stage.ledger);
   CoreStart start;
   start.recovered.identity.incarnation = disk;

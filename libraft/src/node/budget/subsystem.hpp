@@ -14,7 +14,7 @@ class CampaignSubsystem : public Subsystem {
     const auto* const permit = std::get_if<protocol::CampaignPermit>(&action);
     if (permit == nullptr) return;
     permit_.release();
-    if (permit->wish != core::Output::Permit::release) acquire(permit->wish == core::Output::Permit::request_urgently);
+    if (permit->wish != Effects::Permit::release) acquire(permit->wish == Effects::Permit::request_urgently);
   }
   void on_notice(Notice& notice) {
     if (std::holds_alternative<PermitsChanged>(notice) && permit_.is_waiting()) acquire(false);
@@ -24,7 +24,7 @@ class CampaignSubsystem : public Subsystem {
 
  private:
   void acquire(bool is_urgent) {
-    if (permit_.acquire({.is_urgent = is_urgent})) node_.events.post(core::CampaignPermitted{});
+    if (permit_.acquire({.is_urgent = is_urgent})) node_.events.post(CampaignPermitted{});
   }
 
   Permit permit_ = permit_for(node_.budget, &SharedBudget::elections);

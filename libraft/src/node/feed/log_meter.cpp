@@ -31,7 +31,7 @@ void LogMeter::go_on() {
 void LogMeter::on_read(const Result<std::vector<Entry>>& entries) {
   is_reading_ = false;
   if (judge_read(node_, entries)) return;  // the next snapshot brings another attempt
-  core::LogMeasured measured{measured_, entries->back().id.index};
+  LogMeasured measured{measured_, entries->back().id.index};
   for (const Entry& entry : *entries) measured.data_bytes += entry.data.size();
   measured_ = measured.last;
   is_due_ = true;

@@ -54,7 +54,7 @@ void Captures::serve(const std::vector<PeerProgress>& followers) {
       continue;
     }
     recipient.is_waiting = false;
-    parts_.events.post(core::SnapshotOffered{follower.id, recipient.capture->meta()});
+    parts_.events.post(SnapshotOffered{follower.id, recipient.capture->meta()});
   }
 }
 
@@ -119,7 +119,7 @@ void Captures::on_finished(const Result<Capture>& capture) {
     parts_.reporter.log(LogLevel::info, "took a checkpoint after entry {}: {} bytes", meta.last.index.value, meta.size);
     set_newest(*capture);
     is_in_use_ = true;
-    parts_.events.post(core::SnapshotCostChanged{meta.size});
+    parts_.events.post(SnapshotCostChanged{meta.size});
   } else {
     parts_.reporter.log(LogLevel::warning, "could not take a checkpoint: {}", capture.error().message());
     retry_at_ = deadline_after(parts_.runtime.now(), kCaptureRetryAfter * options_.election_timeout);
@@ -176,7 +176,7 @@ void Captures::on_time(const std::vector<PeerProgress>& followers) {
   } else if (newest_ && cost == 0) {
     set_newest(nullptr);
   }
-  parts_.events.post(core::SnapshotCostChanged{cost});
+  parts_.events.post(SnapshotCostChanged{cost});
   serve(followers);
   // Otherwise, the next placeholder would wait for a multiple of the size of the state.
   if (is_oversized() && parts_.status.applied > oversized_->index) {

@@ -89,7 +89,7 @@ void FollowerPermits::acquire(const core::SnapshotReceiver& receiver, TimePoint 
     return;
   }
   advance_to(transfer, 0, now);
-  parts_.events.post(core::SnapshotPermitted{receiver.id});
+  parts_.events.post(SnapshotPermitted{receiver.id});
 }
 
 void FollowerPermits::excuse(std::vector<PeerProgress>& followers) const {

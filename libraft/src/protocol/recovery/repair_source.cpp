@@ -46,7 +46,7 @@ bool RepairSource::on_rpc(const Context& context, const rpc::Rpc& rpc) {
   const auto* const wanted = std::get_if<rpc::EntriesWanted>(&rpc.body);
   if (wanted == nullptr) return false;
   // The peer may have the only copy of entries that this node has lost, so the vote waits for it.
-  context.out.notices.emplace_back(core::PeerRepairing{rpc.route.from, rpc.route.from_incarnation, wanted->anchor});
+  context.out.notices.emplace_back(PeerRepairing{rpc.route.from, rpc.route.from_incarnation, wanted->anchor});
   if (wanted->range.first > wanted->range.last) {
     on_supplied(context, rpc.route, rpc::Declined{});
   } else {

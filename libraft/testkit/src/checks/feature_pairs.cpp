@@ -41,7 +41,7 @@ void FeaturePairs::on_stepped(NodeId node, const Core& core) {
   const auto has_priority = [](const MemberAttributes& member) {
     return member.priority != MemberAttributes{}.priority;
   };
-  const auto is_in_use = [&](const core::Detour& detour) {
+  const auto is_in_use = [&](const Detour& detour) {
     const core::Progress* const progress = leader->followers.find(detour.peer);
     return progress != nullptr && state.timers.now - progress->heard_at() < state.options.election_timeout;
   };

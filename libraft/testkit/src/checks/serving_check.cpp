@@ -12,7 +12,7 @@ void ServingCheck::on_stepped(NodeId node, const Core& core) {
   const core::State& state = core::state_of(core);
   const auto& [at, joint] = state.configurations.newest();
   if (joint.outgoing_voters.empty() || at.index <= state.applying.commit || at.term != state.term) return;
-  if (!state.policy.reports_readiness || !std::holds_alternative<core::Leader>(state.role)) return;
+  if (!state.reports_readiness || !std::holds_alternative<core::Leader>(state.role)) return;
   const ConfigurationAt& before = state.configurations.at(previous(at.index));
   if (!before.value.outgoing_voters.empty()) return;
   for (const Peer& voter : joint.voters) {
