@@ -7,7 +7,7 @@ from urllib.parse import urljoin
 from harness import documents, stays_true
 
 MESSAGE_PATHS = ["/raft/appendentries", "/raft/requestvote", "/raft/installsnapshot", "/raft/timeoutnow",
-                 "/raft/readindex"]
+                 "/raft/readindex", "/raft/probe", "/raft/rpc"]
 JSON = {"Content-Type": "application/json"}
 INVALID_MESSAGES = [  # headers, body
     *((JSON, body) for body in (b"", b"luffy", b"{}", b"[]", b'{"term":999999,"from":"n9","to":"n1"}')),

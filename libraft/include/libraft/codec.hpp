@@ -20,8 +20,8 @@ namespace libraft {
 /// The oldest version of the encoding, which is its first byte.
 ///
 /// An encoding with a configuration has the cluster version of that configuration instead, up to
-/// kNewestClusterVersion. A message with a note has version 4. Decoding another version returns
-/// `errc::unsupported_version`.
+/// kNewestClusterVersion. A message has the cluster version that has added its kind or one of its fields, and version 4
+/// if it has a note. Decoding another version returns `errc::unsupported_version`.
 inline constexpr std::uint8_t kCodecVersion = 2;
 
 /// The limits of a decoder. Larger input returns `errc::message_too_large` before any memory is allocated for it.

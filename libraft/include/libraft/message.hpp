@@ -4,9 +4,11 @@
 #include <libraft/configuration.hpp>
 #include <libraft/entry.hpp>
 #include <libraft/types.hpp>
+#include <libraft/versions.hpp>
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <variant>
 
 namespace libraft {
@@ -28,6 +30,9 @@ struct Routing {
   /// The receiving transport sets it on a request, and the core copies it into the reply. It is not part of the encoded
   /// message.
   std::uint64_t exchange = 0;
+  /// The cluster version whose kinds and fields the message may use; zero stands for that of the sender's cluster. The
+  /// receiving node sets it on a request, and copies it into the reply. Transports neither see nor carry it.
+  std::uint32_t version = 0;
 
   friend bool operator==(const Routing&, const Routing&) = default;
 };
@@ -81,18 +86,41 @@ struct AppendEntries {
 
   friend bool operator==(const AppendEntries&, const AppendEntries&) = default;
 };
-/// Answers an AppendEntries.
-///
-/// An acceptance does not need `rejected`, and a refusal does not need `match`. The unused one announces the
-/// MemberVersions of the sender. The `hint` of an acceptance may announce its
-/// timers. A transport must carry all fields.
+
+/// Why a follower that is not impaired should not lead, or become a voter.
+struct Readiness {
+  bool is_applying = false;  ///< its state machine is far behind its log
+  bool is_stopping = false;  ///< it has begun to stop
+  bool is_loading = false;   ///< it has yet to restore a snapshot, or to apply the log with which it has joined
+
+  friend bool operator==(const Readiness&, const Readiness&) = default;
+};
+/// The options of a follower that decide how often it must hear its leader.
+struct FollowerTimers {
+  Duration election_timeout = {};    ///< zero if unknown
+  Duration heartbeat_interval = {};  ///< zero if unknown
+  bool may_quiesce = true;           ///< false if the follower needs heartbeats in an idle group too
+
+  friend bool operator==(const FollowerTimers&, const FollowerTimers&) = default;
+};
+/// The facts that a follower tells its leader about itself.
+struct Announcement {
+  MemberVersions versions;                   ///< the versions that it supports and allows
+  Impairment impairment = Impairment::none;  ///< why it cannot do its job
+  Readiness readiness = {};                  ///< whether it could serve
+  FollowerTimers timers = {};                ///< its timers
+
+  friend bool operator==(const Announcement&, const Announcement&) = default;
+};
+/// Answers an AppendEntries. A transport must carry all fields, whether the reply accepts or refuses.
 struct AppendEntriesReply {
   Term term;              ///< the term of the replying node
   bool accepted = false;  ///< true if the log contained `previous` and the entries are durable
   LogIndex match;         ///< if accepted: up to this entry, the log is durable and known to equal that of the leader
   LogIndex rejected;      ///< if refused: `previous.index` of the request
   LogId hint;             ///< if refused: the newest entry that both logs may have in common
-  std::uint64_t read_sequence = 0;  ///< copied from the request; zero if the request had an older term
+  std::uint64_t read_sequence = 0;                ///< copied from the request; zero if the request had an older term
+  std::optional<Announcement> announcement = {};  ///< of the replying node; from cluster version 10 on
 
   friend bool operator==(const AppendEntriesReply&, const AppendEntriesReply&) = default;
 };
@@ -156,10 +184,41 @@ struct ReadIndexReply {
   friend bool operator==(const ReadIndexReply&, const ReadIndexReply&) = default;
 };
 
-/// The content of a message: a request or a reply.
-using MessageBody =
-    std::variant<PreVote, PreVoteReply, RequestVote, RequestVoteReply, AppendEntries, AppendEntriesReply,
-                 InstallSnapshot, InstallSnapshotReply, TimeoutNow, TimeoutNowReply, ReadIndex, ReadIndexReply>;
+/// Only asks for a reply. It wakes a quiescent node, and tests a link or an address. From cluster version 10 on.
+struct ProbeRequest {
+  friend bool operator==(const ProbeRequest&, const ProbeRequest&) = default;
+};
+/// Answers a ProbeRequest. Its route tells an empty node whether the cluster exists.
+struct ProbeReply {
+  Term term;  ///< the term of the replying node, which the receiver does not take over
+
+  friend bool operator==(const ProbeReply&, const ProbeReply&) = default;
+};
+
+/// Who serves an auxiliary RPC.
+enum class RpcService : std::uint8_t {
+  node,  ///< the RaftNode in Routing::to
+  host,  ///< the GroupHost in Routing::to
+};
+/// An auxiliary RPC, such as a forwarded command. Message::note has its kind and its fields. From cluster version 10
+/// on.
+struct RpcRequest {
+  RpcService service = RpcService::node;  ///< who serves it
+
+  friend bool operator==(const RpcRequest&, const RpcRequest&) = default;
+};
+/// Answers an RpcRequest. Message::note has the answer.
+struct RpcReply {
+  RpcService service = RpcService::node;  ///< that of the request
+
+  friend bool operator==(const RpcReply&, const RpcReply&) = default;
+};
+
+/// The content of a message: a request or a reply. Each request is followed by its reply, and later releases append
+/// further pairs.
+using MessageBody = std::variant<PreVote, PreVoteReply, RequestVote, RequestVoteReply, AppendEntries,
+                                 AppendEntriesReply, InstallSnapshot, InstallSnapshotReply, TimeoutNow, TimeoutNowReply,
+                                 ReadIndex, ReadIndexReply, ProbeRequest, ProbeReply, RpcRequest, RpcReply>;
 
 /// A message from one node to another.
 ///
@@ -168,10 +227,8 @@ using MessageBody =
 struct Message {
   Routing route;     ///< the sender and the receiver
   MessageBody body;  ///< the content
-  /// Data for the receiving RaftNode, outside of the protocol of the core; opaque to transports.
-  ///
-  /// A note of its own travels with a ReadIndex of term zero, and its answer with the ReadIndexReply. A note can be as
-  /// large as the entries of a message.
+  /// An auxiliary RPC, which is opaque to transports and to the core. It is the content of an RpcRequest or RpcReply,
+  /// or is attached to another message. It can be as large as the entries of a message.
   Bytes note = {};
   /// True for an AppendEntries without entries that asks whether the earlier ones have arrived. A transport sends it
   /// behind them. If it overtakes them, the leader sends them again. It is not part of the encoded message.
@@ -184,9 +241,18 @@ struct Message {
 [[nodiscard]] inline bool is_request(const MessageBody& body) {
   return body.index() % 2 == 0;
 }
-/// Returns the term in a message. For a PreVote, this is the term of the planned election.
+/// Returns the term in a message. For a PreVote, this is the term of the planned election. Returns zero for a kind
+/// without a term.
 [[nodiscard]] inline Term term_of(const MessageBody& body) {
-  return std::visit([](const auto& alternative) { return alternative.term; }, body);
+  return std::visit(
+      [](const auto& alternative) {
+        if constexpr (requires { alternative.term; }) {
+          return alternative.term;
+        } else {
+          return Term{};
+        }
+      },
+      body);
 }
 
 /// @}

@@ -106,7 +106,8 @@ struct Transport {
   [[nodiscard]] virtual std::string error_detail() const { return {}; }
 
   /// Returns the newest cluster version whose messages this transport carries whole. The cluster does not rise above
-  /// it. With less than kOldestClusterVersion, the node does not start.
+  /// it, and the node passes no newer kind or field to `send`. With less than kOldestClusterVersion, the node does not
+  /// start.
   ///
   /// If you send messages with encode(), return kNewestClusterVersion. If you send their fields one by one, return the
   /// number of the version that you wrote the code for. A wrapper returns that of the transport that it wraps.

@@ -2,10 +2,13 @@
 #include <libraft/codec.hpp>
 
 #include "codec/data.hpp"
+#include "codec/fields.hpp"
 #include "codec/old_versions.hpp"
 #include "codec/pieces.hpp"
+#include "codec/previous_wire.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -16,189 +19,106 @@
 namespace libraft {
 namespace {
 
+using codec::Decoder;
+using codec::Encoder;
+using codec::MaybeConst;
 using codec::Reader;
 using codec::Writer;
 
-/// The numbers of the kinds on the wire. They never change meaning; new kinds take new numbers.
-template <class Body>
-constexpr std::uint8_t kKind = 0;
-template <>
-constexpr std::uint8_t kKind<PreVote> = 1;
-template <>
-constexpr std::uint8_t kKind<PreVoteReply> = 2;
-template <>
-constexpr std::uint8_t kKind<RequestVote> = 3;
-template <>
-constexpr std::uint8_t kKind<RequestVoteReply> = 4;
-template <>
-constexpr std::uint8_t kKind<AppendEntries> = 5;
-template <>
-constexpr std::uint8_t kKind<AppendEntriesReply> = 6;
-template <>
-constexpr std::uint8_t kKind<InstallSnapshot> = 7;
-template <>
-constexpr std::uint8_t kKind<InstallSnapshotReply> = 8;
-template <>
-constexpr std::uint8_t kKind<TimeoutNow> = 9;
-template <>
-constexpr std::uint8_t kKind<TimeoutNowReply> = 10;
-template <>
-constexpr std::uint8_t kKind<ReadIndex> = 11;
-template <>
-constexpr std::uint8_t kKind<ReadIndexReply> = 12;
-/// Wraps a whole encoded message, and adds a note. So a configuration in that message keeps a version of its own.
+/// The kind of a message is its position in MessageBody, from 1 on. This one wraps a whole encoded message, and adds a
+/// note. So a configuration in that message keeps a version of its own.
 constexpr std::uint8_t kNotedKind = 64;
 
-// The term comes first in each body; it is written and read here once for all of them. The payload, which can be large,
-// comes last. See codec/pieces.hpp.
-void write_rest(Writer& out, const PreVote& body) {
-  write(out, body.last);
+// The fields of each kind, up to its payload. That can be large, and comes last; see codec/pieces.hpp.
+void body_fields(auto& io, MaybeConst<PreVote> auto& body) {
+  io.varint(body.term.value, body.last.index.value, body.last.term.value);
 }
-void write_rest(Writer& out, const PreVoteReply& body) {
-  out.varint(body.proposed.value);
-  out.boolean(body.granted);
-  out.boolean(body.removed);
+void body_fields(auto& io, MaybeConst<PreVoteReply> auto& body) {
+  io.varint(body.term.value, body.proposed.value);
+  io.boolean(body.granted, body.removed);
 }
-void write_rest(Writer& out, const RequestVote& body) {
-  write(out, body.last);
-  out.boolean(body.leadership_transfer);
+void body_fields(auto& io, MaybeConst<RequestVote> auto& body) {
+  io.varint(body.term.value, body.last.index.value, body.last.term.value);
+  io.boolean(body.leadership_transfer);
 }
-void write_rest(Writer& out, const RequestVoteReply& body) {
-  out.boolean(body.granted);
-  out.boolean(body.removed);
+void body_fields(auto& io, MaybeConst<RequestVoteReply> auto& body) {
+  io.varint(body.term.value);
+  io.boolean(body.granted, body.removed);
 }
-void write_rest(Writer& out, const AppendEntries& body) {
-  write(out, body.previous);
-  out.varint(body.commit.value);
-  out.varint(body.read_sequence);
+void body_fields(auto& io, MaybeConst<AppendEntries> auto& body) {
+  io.varint(body.term.value, body.previous.index.value, body.previous.term.value, body.commit.value,
+            body.read_sequence);
 }
-void write_payload(Writer& out, const AppendEntries& body) {
-  write(out, body.entries);
+void body_fields(auto& io, MaybeConst<AppendEntriesReply> auto& body) {
+  io.varint(body.term.value);
+  io.boolean(body.accepted);
+  io.varint(body.match.value, body.rejected.value, body.hint.index.value, body.hint.term.value, body.read_sequence);
+  if (!body.announcement) return;
+  auto& [versions, impairment, readiness, timers] = *body.announcement;
+  io.varint(versions.newest.cluster, versions.allowed, versions.newest.state_machine);
+  io.choice(impairment, Impairment::stalled_replication);
+  io.boolean(readiness.is_applying, readiness.is_stopping, readiness.is_loading, timers.may_quiesce);
+  io.duration(timers.election_timeout, timers.heartbeat_interval);
 }
-void write_rest(Writer& out, const AppendEntriesReply& body) {
-  out.boolean(body.accepted);
-  out.varint(body.match.value);
-  out.varint(body.rejected.value);
-  write(out, body.hint);
-  out.varint(body.read_sequence);
+void body_fields(Encoder& io, const InstallSnapshot& body) {
+  io.varint(body.term.value);
+  write(io.out, body.meta);
+  io.varint(body.offset, body.data.size());
 }
-void write_rest(Writer& out, const InstallSnapshot& body) {
-  write(out, body.meta);
-  out.varint(body.offset);
-  out.varint(body.data.size());
+void body_fields(Decoder& io, InstallSnapshot& body) {
+  io.varint(body.term.value);
+  body.meta = codec::read_snapshot_meta(io.in);
+  io.varint(body.offset);
+  io.text(body.data);
 }
-void write_payload(Writer& out, const InstallSnapshot& body) {
-  out.bytes(body.data.view());
+void body_fields(auto& io, MaybeConst<InstallSnapshotReply> auto& body) {
+  io.varint(body.term.value, body.last.index.value, body.last.term.value);
+  io.boolean(body.installed);
+  io.varint(body.next_offset);
 }
-void write_rest(Writer& out, const InstallSnapshotReply& body) {
-  write(out, body.last);
-  out.boolean(body.installed);
-  out.varint(body.next_offset);
+void body_fields(auto& io, MaybeConst<TimeoutNow, TimeoutNowReply, ProbeReply> auto& body) {
+  io.varint(body.term.value);
 }
-void write_rest(Writer&, const TimeoutNow&) {}
-void write_rest(Writer&, const TimeoutNowReply&) {}
-void write_rest(Writer& out, const ReadIndex& body) {
-  out.varint(body.number);
+void body_fields(auto& io, MaybeConst<ReadIndex> auto& body) {
+  io.varint(body.term.value, body.number);
 }
-void write_rest(Writer& out, const ReadIndexReply& body) {
-  out.varint(body.number);
-  out.boolean(body.confirmed);
-  out.varint(body.index.value);
+void body_fields(auto& io, MaybeConst<ReadIndexReply> auto& body) {
+  io.varint(body.term.value, body.number);
+  io.boolean(body.confirmed);
+  io.varint(body.index.value);
 }
-
-// These kinds have no payload.
-void write_payload(Writer&, const PreVote&) {}
-void write_payload(Writer&, const PreVoteReply&) {}
-void write_payload(Writer&, const RequestVote&) {}
-void write_payload(Writer&, const RequestVoteReply&) {}
-void write_payload(Writer&, const AppendEntriesReply&) {}
-void write_payload(Writer&, const InstallSnapshotReply&) {}
-void write_payload(Writer&, const TimeoutNow&) {}
-void write_payload(Writer&, const TimeoutNowReply&) {}
-void write_payload(Writer&, const ReadIndex&) {}
-void write_payload(Writer&, const ReadIndexReply&) {}
-
-void read_rest(Reader& in, PreVote& body) {
-  body.last = codec::read_log_id(in);
-}
-void read_rest(Reader& in, PreVoteReply& body) {
-  body.proposed = Term{in.varint("the proposed term")};
-  body.granted = in.boolean("granted");
-  body.removed = in.boolean("removed");
-}
-void read_rest(Reader& in, RequestVote& body) {
-  body.last = codec::read_log_id(in);
-  body.leadership_transfer = in.boolean("leadership transfer");
-}
-void read_rest(Reader& in, RequestVoteReply& body) {
-  body.granted = in.boolean("granted");
-  body.removed = in.boolean("removed");
-}
-void read_rest(Reader& in, AppendEntries& body) {
-  body.previous = codec::read_log_id(in);
-  body.commit = LogIndex{in.varint("the commit index")};
-  body.read_sequence = in.varint("the read sequence");
-  body.entries = codec::read_entries(in);
-}
-void read_rest(Reader& in, AppendEntriesReply& body) {
-  body.accepted = in.boolean("accepted");
-  body.match = LogIndex{in.varint("the match index")};
-  body.rejected = LogIndex{in.varint("the rejected index")};
-  body.hint = codec::read_log_id(in);
-  body.read_sequence = in.varint("the read sequence");
-}
-void read_rest(Reader& in, InstallSnapshot& body) {
-  body.meta = codec::read_snapshot_meta(in);
-  body.offset = in.varint("the offset of a chunk");
-  body.data = in.bytes("the data of a chunk", in.limits().bytes_max);
-}
-void read_rest(Reader& in, InstallSnapshotReply& body) {
-  body.last = codec::read_log_id(in);
-  body.installed = in.boolean("installed");
-  body.next_offset = in.varint("the next offset");
-}
-void read_rest(Reader&, TimeoutNow&) {}
-void read_rest(Reader&, TimeoutNowReply&) {}
-void read_rest(Reader& in, ReadIndex& body) {
-  body.number = in.varint("the number of a request");
-}
-void read_rest(Reader& in, ReadIndexReply& body) {
-  body.number = in.varint("the number of a request");
-  body.confirmed = in.boolean("confirmed");
-  body.index = LogIndex{in.varint("the read index")};
+void body_fields(auto& /*io*/, MaybeConst<ProbeRequest> auto& /*body*/) {}
+void body_fields(auto& io, MaybeConst<RpcRequest, RpcReply> auto& body) {
+  io.choice(body.service, RpcService::host);
 }
 
 template <class Body>
 MessageBody read_body(Reader& in) {
   Body body;
-  body.term = Term{in.varint("the term")};
-  read_rest(in, body);
+  if constexpr (std::is_same_v<Body, AppendEntriesReply>) {
+    if (in.version() >= codec::kPlainMessagesVersion) body.announcement.emplace();
+  }
+  Decoder io{in};
+  body_fields(io, body);
+  if constexpr (std::is_same_v<Body, AppendEntries>) body.entries = codec::read_entries(in);
   return body;
 }
 
-using BodyReader = MessageBody (*)(Reader&);
-
-/// Returns the function that reads the body of a kind, or null for an unknown kind.
-template <std::size_t... I>
-BodyReader reader_of(std::uint8_t number, std::index_sequence<I...>) {
-  BodyReader found = nullptr;
-  ((number == kKind<std::variant_alternative_t<I, MessageBody>>
-        ? void(found = &read_body<std::variant_alternative_t<I, MessageBody>>)
-        : void()),
-   ...);
-  return found;
+template <class... Bodies>
+constexpr auto readers_of(std::type_identity<std::variant<Bodies...>> /*kinds*/) {
+  return std::array{&read_body<Bodies>...};
 }
+constexpr auto kBodyReaders = readers_of(std::type_identity<MessageBody>{});
 
 /// Reads what follows the kind `number`.
 Message read_plain_message(Reader& in, std::uint8_t number) {
   // Checked before the route, because an unknown kind may have another layout.
-  const BodyReader read = reader_of(number, std::make_index_sequence<std::variant_size_v<MessageBody>>{});
-  if (read == nullptr) {
+  if (number == 0 || number > kBodyReaders.size()) {
     in.fail(errc::unknown_kind, "unknown kind of message " + std::to_string(number), in.at() - 1);
     return {};
   }
   const Routing route = codec::read_routing(in);
-  return {route, read(in)};
+  return {route, kBodyReaders[number - 1U](in)};
 }
 
 // Each value has the oldest version that can express it. So an older release reads all that it understands, and refuses
@@ -210,8 +130,8 @@ std::uint8_t version_of(const SnapshotMeta& meta) {
   return version_of(meta.configuration.value);
 }
 std::uint8_t version_of(const MessageBody& body) {
-  const auto* chunk = std::get_if<InstallSnapshot>(&body);
-  return chunk == nullptr ? kCodecVersion : version_of(chunk->meta);
+  if (const auto* chunk = std::get_if<InstallSnapshot>(&body)) return version_of(chunk->meta);
+  return codec::is_too_new_for_previous_wire(body) ? codec::kPlainMessagesVersion : kCodecVersion;
 }
 std::uint8_t version_of(const Message& message) {
   return message.note.empty() ? version_of(message.body) : static_cast<std::uint8_t>(codec::kNotesVersion);
@@ -277,25 +197,21 @@ void encode(const Message& message, std::string& out) {
   if (wanted > out.capacity()) out.reserve(std::max(wanted, out.capacity() + out.capacity() / 2));
   codec::encode_head(message, out);
   Writer writer(out);
-  std::visit([&](const auto& body) { write_payload(writer, body); }, message.body);
+  if (const auto* append = std::get_if<AppendEntries>(&message.body)) write(writer, append->entries);
+  if (const auto* chunk = std::get_if<InstallSnapshot>(&message.body)) writer.bytes(chunk->data.view());
   if (!message.note.empty()) writer.text(message.note.view());
 }
 
 void codec::encode_head(const Message& message, std::string& out) {
-  Writer writer(out);
+  Encoder io{Writer(out)};
   if (!message.note.empty()) {
-    writer.byte(version_of(message));
-    writer.byte(kNotedKind);
+    io.out.byte(version_of(message));
+    io.out.byte(kNotedKind);
   }
-  writer.byte(version_of(message.body));
-  std::visit(
-      [&](const auto& body) {
-        writer.byte(kKind<std::decay_t<decltype(body)>>);
-        write(writer, message.route);
-        writer.varint(body.term.value);
-        write_rest(writer, body);
-      },
-      message.body);
+  io.out.byte(version_of(message.body));
+  io.out.byte(static_cast<std::uint8_t>(message.body.index() + 1));
+  write(io.out, message.route);
+  std::visit([&io](const auto& body) { body_fields(io, body); }, message.body);
 }
 
 void encode(const Entry& entry, std::string& out) {

@@ -13,9 +13,9 @@
 
 namespace libraft::codec {
 
-/// `Value` is a `Plain`, which is const for an Encoder.
-template <class Value, class Plain>
-concept MaybeConst = std::same_as<std::remove_const_t<Value>, Plain>;
+/// `Value` is one of `Plain`, which is const for an Encoder.
+template <class Value, class... Plain>
+concept MaybeConst = (std::same_as<std::remove_const_t<Value>, Plain> || ...);
 
 struct Encoder {
   Writer out;
@@ -23,6 +23,7 @@ struct Encoder {
   void fixed(const auto&... numbers) { (out.fixed(numbers), ...); }
   void varint(const auto&... numbers) { (out.varint(numbers), ...); }
   void boolean(const auto&... values) { (out.boolean(values), ...); }
+  void duration(const auto&... values) { (out.varint(static_cast<std::uint64_t>(values.count())), ...); }
   void choice(auto value, auto /*last*/) { out.byte(static_cast<std::uint8_t>(value)); }
   void text(const std::string& value, std::size_t /*bytes_max*/) { out.text(value); }
   void text(const Bytes& value) { out.text(value.view()); }
@@ -57,6 +58,7 @@ struct Decoder {
     ((numbers = static_cast<Numbers>(at_most(in.varint("a number"), std::numeric_limits<Numbers>::max()))), ...);
   }
   void boolean(auto&... values) { ((values = in.boolean("a flag")), ...); }
+  void duration(auto&... values) { ((values = Duration(static_cast<Duration::rep>(in.varint("a duration")))), ...); }
   template <class Enumeration>
   void choice(Enumeration& value, Enumeration last) {
     value = static_cast<Enumeration>(in.byte("a kind"));

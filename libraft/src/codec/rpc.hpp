@@ -24,18 +24,6 @@ struct Declined {
   friend bool operator==(const Declined&, const Declined&) = default;
 };
 
-/// Only asks for a reply. A node answers it through its core, if it has one.
-struct Probe {
-  friend bool operator==(const Probe&, const Probe&) = default;
-};
-
-/// Answers Probe.
-struct ProbeReply {
-  Term term;
-
-  friend bool operator==(const ProbeReply&, const ProbeReply&) = default;
-};
-
 // The handshake.
 
 /// One start of a node. A copy of its data repeats the numbers of the original, but not the nonces.
@@ -249,11 +237,10 @@ struct Profile {
   friend bool operator==(const Profile&, const Profile&) = default;
 };
 
-/// Up to Profile, the position of an alternative is its kind on the wire.
-using Body =
-    std::variant<Declined, Handshake, EntriesWanted, EntriesOffer, SnapshotWanted, SnapshotPart, AddressesWanted,
-                 AddressesInUse, Forwarded, ForwardResult, JoinWanted, JoinReply, CheckpointWanted, CheckpointOffer,
-                 Relayed, Recovered, ProfileWanted, Profile, Probe, ProbeReply>;
+/// The position of an alternative is its kind on the wire.
+using Body = std::variant<Declined, Handshake, EntriesWanted, EntriesOffer, SnapshotWanted, SnapshotPart,
+                          AddressesWanted, AddressesInUse, Forwarded, ForwardResult, JoinWanted, JoinReply,
+                          CheckpointWanted, CheckpointOffer, Relayed, Recovered, ProfileWanted, Profile>;
 
 /// A request or a reply. Each request that is not attached gets exactly one reply.
 struct Rpc {
@@ -265,19 +252,33 @@ struct Rpc {
   friend bool operator==(const Rpc&, const Rpc&) = default;
 };
 
+/// Returns the route of a request. The sender adds its own identity.
+[[nodiscard]] inline Routing route_to(NodeId peer, Incarnation founder = {}) {
+  Routing route;
+  route.to = peer;
+  route.founder = founder;
+  return route;
+}
+
+/// Returns the route of the reply to a request.
+[[nodiscard]] inline Routing route_back(const Routing& request, Incarnation founder) {
+  Routing route = route_to(request.from, founder);
+  route.to_incarnation = request.from_incarnation;
+  route.exchange = request.exchange;
+  route.version = request.version;
+  return route;
+}
+
 [[nodiscard]] inline Rpc request_to(NodeId peer, Incarnation founder, Body body) {
-  Rpc request{{}, std::move(body)};
-  request.route.to = peer;
-  request.route.founder = founder;
+  Rpc request{route_to(peer, founder), std::move(body)};
+  // These must reach a node of another cluster too, which may have the previous release.
+  if (std::holds_alternative<Handshake>(request.body) || std::holds_alternative<Recovered>(request.body))
+    request.route.version = kOldestClusterVersion;
   return request;
 }
 
 [[nodiscard]] inline Rpc reply_to(const Routing& request, Incarnation founder, Body body) {
-  Rpc reply = request_to(request.from, founder, std::move(body));
-  reply.route.to_incarnation = request.from_incarnation;
-  reply.route.exchange = request.exchange;
-  reply.is_request = false;
-  return reply;
+  return {route_back(request, founder), std::move(body), false};
 }
 
 }  // namespace libraft::rpc

@@ -1,6 +1,7 @@
 #include "codec/rpc_codec.hpp"
 
 #include "codec/fields.hpp"
+#include "codec/previous_wire.hpp"
 
 #include <libraft/codec.hpp>
 
@@ -17,7 +18,6 @@ constexpr CodecLimits kRpcLimits;
 template <class Empty>
 requires std::is_empty_v<Empty>
 void fields(auto&, Empty&) {}
-void fields(auto&, MaybeConst<ProbeReply> auto&) {}  // it has no note
 
 void fields(auto& io, MaybeConst<Handshake> auto& handshake) {
   start_fields(io, handshake);
@@ -146,52 +146,32 @@ Bytes to_note(const Body& note) {
 /// Reads the alternative at position `kind`.
 template <std::size_t kPosition = 0>
 void read_note(Decoder& io, std::size_t kind, Body& note) {
-  if constexpr (std::is_same_v<std::variant_alternative_t<kPosition, Body>, Probe>) {
+  if constexpr (kPosition == std::variant_size_v<Body>) {
     io.in.fail(errc::unknown_kind, "an unknown kind of auxiliary RPC");
   } else {
     kind == kPosition ? fields(io, note.emplace<kPosition>()) : read_note<kPosition + 1>(io, kind, note);
   }
 }
 
-Result<Body> from_note(const Bytes& bytes) {
-  Reader in(bytes, kRpcLimits, nullptr);
-  Decoder io{in};
-  Result<Body> note = Body{};
-  read_note(io, in.byte("the kind of an auxiliary RPC"), *note);
-  in.finish();
-  if (in.failed()) note = in.error();
-  return note;
-}
-
-bool is_carrier(const MessageBody& body) {
-  const bool is_read = std::holds_alternative<ReadIndex>(body) || std::holds_alternative<ReadIndexReply>(body);
-  return is_read && term_of(body) == Term{};
-}
-
 }  // namespace
 
 Unpacked unpack(const Message& message) {
-  Unpacked unpacked;
-  if (!message.note.empty()) {
-    Result<Body> body = from_note(message.note);
-    unpacked.error = body.error();
-    unpacked.is_for_core = !is_carrier(message.body);
-    unpacked.rpcs.push_back(
-        {message.route, body ? *std::move(body) : Body{}, is_request(message.body), unpacked.is_for_core});
-  }
-  if (const auto* probe = std::get_if<PreVote>(&message.body); probe != nullptr && probe->term == Term{}) {
-    unpacked.rpcs.push_back({message.route, Probe{}});
-  }
-  if (const auto* reply = std::get_if<PreVoteReply>(&message.body); reply != nullptr && reply->proposed == Term{}) {
-    unpacked.rpcs.push_back({message.route, ProbeReply{reply->term}, false});
+  const std::optional<RpcService> service = rpc_service_of(message);
+  Unpacked unpacked{{message.route, {}, is_request(message.body), !service}, {}};
+  Reader in(message.note, kRpcLimits, nullptr);
+  Decoder io{in};
+  if (service == RpcService::host) in.fail(errc::unknown_kind, "an RPC for a host");
+  read_note(io, in.byte("the kind of an auxiliary RPC"), unpacked.rpc.body);
+  in.finish();
+  if (in.failed()) {
+    unpacked.rpc.body = Declined{};
+    unpacked.error = in.error();
   }
   return unpacked;
 }
 
 Message pack(const Rpc& rpc) {
-  if (std::holds_alternative<Probe>(rpc.body)) return {rpc.route, PreVote{}};
-  if (const auto* reply = std::get_if<ProbeReply>(&rpc.body)) return {rpc.route, PreVoteReply{reply->term, {}, false}};
-  return {rpc.route, rpc.is_request ? MessageBody(ReadIndex{}) : MessageBody(ReadIndexReply{}), to_note(rpc.body)};
+  return {rpc.route, rpc.is_request ? MessageBody(RpcRequest{}) : MessageBody(RpcReply{}), to_note(rpc.body)};
 }
 
 void attach(const Body& body, Message& message) {

@@ -21,7 +21,7 @@ bool is_bookkeeping(const Event& event, const Effects& effects) {
 }
 
 bool is_end_of_round(const protocol::Input& input) {
-  return std::get_if<core::RoundEnded>(std::get_if<core::Notice>(std::get_if<core::Input>(&input))) != nullptr;
+  return std::get_if<RoundEnded>(std::get_if<Event>(&input)) != nullptr;
 }
 
 }  // namespace
@@ -32,13 +32,15 @@ Driver::Driver(const Environment& environment, Host& host, const CoreStart& star
       listener_(listener),
       protocol_(environment.options, start,
                 {std::move(metadata), environment.origin, environment.transport.limits().message_bytes_max,
-                 environment.budget != nullptr, environment.judging, environment.budget != nullptr,
-                 environment.tombstone, environment.name, environment.allowed_history, environment.budget != nullptr,
-                 environment.replace_after, environment.options, environment.first_voters}),
+                 environment.setup.sharing.gates_campaigns, environment.setup.provenance.judging,
+                 environment.setup.sharing.omits_replies, environment.tombstone,
+                 environment.setup.provenance.allowed_history, environment.setup.sharing.shares_log,
+                 environment.setup.provenance.replace_after, environment.options, environment.first_voters}),
       sender_(environment.transport, protocol_.self(), environment.reporter.metrics(),
               [this, is_quarantined = environment.is_quarantined](std::vector<Message>& messages) {
                 if (is_quarantined != nullptr && *is_quarantined) messages.clear();
                 protocol_.route(now_, messages);
+                sender_.set_cluster_version(core().committed_configuration().value.versions.cluster);
               }),
       services_{environment, protocol_, protocol_.core(), protocol_.status(), sender_, *this},
       subsystems_(services_) {
@@ -87,14 +89,14 @@ void Driver::on_permits_changed() {
 
 void Driver::on_options_changed(const LiveOptions& change) {
   post(OptionsChanged{});
-  deliver(core::OptionsChanged{change});
+  deliver(LiveOptionsChanged{change});
 }
 
 void Driver::accept_loss() {
   if (!status().loss.is_suspected) return;
   if (!std::exchange(is_loss_accepted_, true))
     services_.reporter.log(LogLevel::warning, "an administrator accepts the possible loss after the torn write");
-  deliver(core::LossAccepted{});
+  deliver(LossAccepted{});
 }
 
 void Driver::on_time(TimePoint now) {
@@ -176,7 +178,7 @@ void Driver::take_inputs() {
   if (services_.options.sleep_interval == Duration::zero() || !core::is_near_quiescence(core())) return;
   bool is_idle = !machine_failure_;
   subsystems_.each([&](const auto& subsystem) { is_idle = is_idle && subsystem.is_idle(); });
-  protocol::Input ended = core::RoundEnded{!is_idle};
+  protocol::Input ended = RoundEnded{!is_idle};
   step(ended);
 }
 
@@ -216,8 +218,8 @@ void Driver::step(protocol::Input& input) {
           protocol_.step(now_, input, effects, output, [this] { return services_.read_clocks(); })) {
     const CoreStatus& before = protocol_.status_before();
     if (listener_ != nullptr)
-      listener_->on_core_step(
-          {*event, effects, before, status(), services_.budget != nullptr, services_.tombstone, is_loss_accepted_});
+      listener_->on_core_step({*event, effects, before, status(), services_.setup.sharing.omits_replies,
+                               services_.tombstone, is_loss_accepted_});
     services_.reporter.on_step(*event, effects, before, status());
     if (status().loss.is_suspected && status().term != before.term && !status().leader)
       services_.reporter.on_awaiting(core::awaited_voters(core()));
@@ -343,12 +345,12 @@ void Driver::close() {
   if (is_step_broken_) return;
   try {
     // The last words of the protocol. A step may be using `results_`.
-    protocol::Input closing = core::Closing{};
+    protocol::Input closing = Closing{};
     Effects effects;
     protocol::Output output;
     protocol_.step(services_.runtime.now(), closing, effects, output);
-    for (Outgoing& outgoing : output.messages) sender_.submit(std::move(outgoing));
-    if (!output.messages.empty()) sender_.flush();
+    for (Outgoing& outgoing : effects.messages) sender_.submit(std::move(outgoing));
+    if (!effects.messages.empty()) sender_.flush();
   } catch (...) {
     return;  // the node ends anyway, perhaps because its transport throws
   }

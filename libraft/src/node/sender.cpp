@@ -1,6 +1,7 @@
 #include "node/sender.hpp"
 
 #include "base/memory/spares.hpp"
+#include "codec/previous_wire.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -64,6 +65,7 @@ std::size_t Sender::drop_older_than(Term term) {
 void Sender::flush() {
   if (ready_.empty()) return;
   if (route_) route_(ready_);
+  for (Message& message : ready_) codec::to_wire(cluster_version_, message);
   metrics_.messages_sent += ready_.size();
   if (!ready_.empty()) transport_.send(ready_);
   base::recycle(ready_);

@@ -6,7 +6,9 @@
 #include <libraft/status.hpp>
 #include <libraft/transport.hpp>
 
+#include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <utility>
 #include <vector>
@@ -21,10 +23,17 @@ class Sender {
   using Route = std::function<void(std::vector<Message>&)>;
 
   Sender(Transport& transport, const Identity& self, Metrics& metrics, Route route = {})
-      : transport_(transport), self_(self), metrics_(metrics), route_(std::move(route)) {}
+      : transport_(transport),
+        self_(self),
+        metrics_(metrics),
+        route_(std::move(route)),
+        transport_version_(transport.newest_cluster_version()) {}
 
   /// Gives the transport the members, without this node.
   void set_peers(const Configuration& members);
+
+  /// Lets messages use the kinds and fields of this committed version, as far as the transport carries them.
+  void set_cluster_version(std::uint32_t version) { cluster_version_ = std::min(version, transport_version_); }
 
   void submit(Outgoing outgoing);
   void on_persisted(PersistId upto);
@@ -47,6 +56,8 @@ class Sender {
   const Identity self_;
   Metrics& metrics_;
   const Route route_;
+  const std::uint32_t transport_version_;
+  std::uint32_t cluster_version_ = kOldestClusterVersion;
   PersistId persisted_;
   std::vector<Outgoing> held_;
   std::vector<Message> ready_;

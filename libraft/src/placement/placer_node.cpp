@@ -72,11 +72,14 @@ void Placer::on_step_ended(const LifeStep& step, const Expected<>& outcome) {
 void Placer::publish_founder() {
   Incarnation founder;
   bool is_empty = false;
+  Versions versions;
   host_.visit(routing::kPlacementGroup, [&](node::Node& node) {
     founder = node.founder();
     const Status own = node.status();
     is_empty = own.state == NodeState::running && own.log_last == LogId{} && own.repair.empty();
+    versions = own.versions;
   });
+  channel_.set_cluster_version(versions.cluster);
   if (founder != Incarnation{}) channel_.set_founder(founder);
   // A removed host has nothing to offer to the recovery of any cluster, and must not hold one up by its silence.
   channel_.set_has_history(!is_empty && life_.stage() != Life::Stage::removed);

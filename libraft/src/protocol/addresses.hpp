@@ -70,6 +70,8 @@ class Addresses {
   void take(const Context& context, const AddressGiven& given);
   void take(const Context& context, ChangeWanted&& change);
   void on_rpc(const Context& context, const rpc::Rpc& rpc);
+  /// Takes a ProbeReply that has come directly.
+  void on_probed(const Context& context, NodeId peer);
   void on_time(const Context& context);
   /// A poll goes with the heartbeats, so only a trial has a deadline.
   [[nodiscard]] TimePoint next_deadline() const { return std::min(trial_.probe_at, trial_.ends_at); }
@@ -109,7 +111,6 @@ class Addresses {
   void refuse_after_move(const Context& context, const ChangeWanted& change) const;
   /// Returns true if `goal` gives this node an address that it has neither in the cluster nor in its options.
   [[nodiscard]] bool moves_self(const Membership& goal) const;
-  void on_probed(const Context& context, NodeId peer);
   /// Returns true if a quorum answers without the unproven voters.
   [[nodiscard]] bool has_proven_majority(const Context& context) const;
   void end_trial(const Context& context);

@@ -23,6 +23,8 @@ struct Context {
   [[nodiscard]] const Configuration& members() const { return core.configuration().value; }
   /// Returns true if a leader has written that configuration, which may not be committed yet.
   [[nodiscard]] bool is_founded() const { return members().founder != Incarnation{}; }
+  /// The version that all members can read.
+  [[nodiscard]] std::uint32_t cluster_version() const { return core.committed_configuration().value.versions.cluster; }
   [[nodiscard]] bool leads() const { return status.role == Role::leader; }
 
   // These name the founder only if it is committed.

@@ -16,9 +16,10 @@ namespace {
 /// A peer that starts later sends a handshake itself, so the rounds for it can be rare.
 constexpr int kHandshakePauseTimeoutsMax = 10;
 
-bool is_about_votes(const MessageBody& body) {
+bool carries_handshake(const MessageBody& body) {
   return std::holds_alternative<PreVote>(body) || std::holds_alternative<PreVoteReply>(body) ||
-         std::holds_alternative<RequestVote>(body) || std::holds_alternative<RequestVoteReply>(body);
+         std::holds_alternative<RequestVote>(body) || std::holds_alternative<RequestVoteReply>(body) ||
+         std::holds_alternative<ProbeReply>(body);
 }
 
 bool could_bootstrap(const CoreStatus& status) {
@@ -50,7 +51,7 @@ Handshake::Handshake(const CoreOptions& options, const CoreStart& start, Metadat
 
 bool Handshake::on_rpc(const Context& context, const rpc::Rpc& rpc) {
   const Routing& route = rpc.route;
-  const bool is_answer = !rpc.is_request && !rpc.is_attached && !std::holds_alternative<rpc::ProbeReply>(rpc.body);
+  const bool is_answer = !rpc.is_request && !rpc.is_attached;
   // Another cluster declines all RPCs but the handshake, so this node must still ask for that.
   const bool is_declined_by_stranger =
       std::holds_alternative<rpc::Declined>(rpc.body) && core::is_of_other_cluster(route, context.status.founder);
@@ -114,11 +115,12 @@ bool Handshake::meet(const Context& context, const rpc::Rpc& rpc, const rpc::Han
 bool Handshake::on_message(const Context& context, const Message& message) {
   const NodeId peer = message.route.from;
   const auto* const answer = std::get_if<PreVoteReply>(&message.body);
-  if (answer != nullptr && core::is_member(context.members(), peer)) {
+  const bool is_answer = answer != nullptr || std::holds_alternative<ProbeReply>(message.body);
+  if (is_answer && core::is_member(context.members(), peer)) {
     const bool is_first = probed_.insert(peer).second;
-    if (answer->proposed != Term{} && !answer->granted) {
+    if (answer != nullptr && !answer->granted) {
       empty_.erase(peer);
-    } else if ((is_first || answer->granted) && could_bootstrap(context.status)) {
+    } else if ((is_first || answer != nullptr) && could_bootstrap(context.status)) {
       empty_.insert(peer);
     }
   }
@@ -158,8 +160,8 @@ bool Handshake::on_vote(const Context& context, const Message& message) const {
     return true;
   if (!is_asked) return false;
   // A transport may expect the kind of reply that belongs to the request. Term 0 promises nothing.
-  Message refusal = codec::pack(rpc::reply_to(route, context.status.founder, handshake_for(context, route.from)));
-  refusal.body = RequestVoteReply{};
+  Message refusal{rpc::route_back(route, context.status.founder), RequestVoteReply{}};
+  codec::attach(handshake_for(context, route.from), refusal);
   context.out.messages.push_back({std::move(refusal), {}});
   return false;
 }
@@ -179,7 +181,7 @@ bool Handshake::was_refused(const Context& context, const Routing& route) const 
 }
 
 void Handshake::attach(const Context& context, Message& message) const {
-  if (!is_about_votes(message.body) || !context.is_founded()) return;
+  if (!carries_handshake(message.body) || !context.is_founded()) return;
   codec::attach(handshake_for(context, message.route.to), message);
 }
 
@@ -215,8 +217,7 @@ bool Handshake::ask_round(const Context& context) const {
   std::erase_if(asked,
                 [&](NodeId id) { return id == context.self.node || (probes ? probed_ : replied_).contains(id); });
   for (const NodeId peer : asked) {
-    probes ? context.out.send(rpc::request_to(peer, {}, rpc::Probe{}))
-           : context.request(peer, handshake_for(context, peer));
+    probes ? context.out.probe(peer) : context.request(peer, handshake_for(context, peer));
   }
   return !asked.empty();
 }
@@ -241,7 +242,7 @@ void Handshake::ask_latecomer(const Context& context, NodeId peer) {
   if (has_answered(peer) || core::find(context.members().voters, peer) == nullptr) return;
   if (!latecomers_.insert(peer).second) return;
   if (could_bootstrap(context.status)) {
-    context.out.send(rpc::request_to(peer, {}, rpc::Probe{}));
+    context.out.probe(peer);
   } else if (context.is_founded()) {
     context.request(peer, handshake_for(context, peer));
   }

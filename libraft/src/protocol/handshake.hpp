@@ -45,7 +45,7 @@ class Handshake {
   [[nodiscard]] TimePoint next_deadline() const { return next_round_at_; }
   /// A quiescent node asks nobody. So it stays awake until it has asked new members once.
   [[nodiscard]] bool is_idle() const { return !has_new_members_; }
-  /// Adds a handshake to a vote or a request for one, so that the receiver has it before it votes or counts.
+  /// Adds a handshake to a vote, a request for one or a ProbeReply, so that the receiver has it before it acts.
   void attach(const Context& context, Message& message) const;
 
   /// Returns true if all other voters have answered since the start.

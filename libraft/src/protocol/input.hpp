@@ -8,7 +8,6 @@
 #include <libraft/components.hpp>
 #include <libraft/options.hpp>
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -26,60 +25,18 @@ struct Flush {};
 
 // Forwarding.
 
-/// One call of submit(). The calls have the tickets 1, 2, 3 and so on.
-struct Submission {
-  Bytes command;
-  std::string client;
-  std::uint64_t sequence = 0;
-  LogIndex since;
-  TimePoint deadline;
-  bool forgets_clients = false;    ///< see Stamp::forgets_clients
-  std::uint32_t window = 0;        ///< see Stamp::window
-  bool is_routed = false;          ///< see Stamp::is_routed
-  bool releases_sessions = false;  ///< see Stamp::releases_sessions
-
-  /// With the envelope. Only a part of a SessionName counts, so that it takes no room from the command. The
-  /// rest fits, because the other numbers stay far below their 64 bits.
-  [[nodiscard]] std::size_t bytes() const {
-    const std::size_t id_bytes =
-        window == 0 ? client.size() : std::min<std::size_t>(client.size(), is_routed ? 10 : 16);
-    return command.size() + id_bytes + SubmitOptions::kOverheadBytes;
-  }
-  /// True if its caller bounds such calls, and would only repeat one that a full queue refuses.
-  [[nodiscard]] bool waits_for_room() const { return (window != 0 && !is_routed) || releases_sessions; }
-};
-struct Submitted {
-  std::vector<Submission> calls;
-};
-
-struct BatchId {
+/// Sends commands to the leader. Each has its envelope. An empty batch is a poll.
+struct ForwardBatch {
+  NodeId leader;
   std::uint64_t number = 0;
-  std::optional<Routing> sender;  ///< nullopt for this node
+  std::vector<Bytes> entries;
 };
 /// Answers AppendBatch.
 struct BatchAppended {
-  BatchId batch;
+  Routing sender;
+  std::uint64_t number = 0;
   std::error_code error;
 };
-/// Answers ReadCommit.
-struct CommitRead {
-  std::error_code error;
-  LogIndex index;
-};
-
-/// The result of a call of submit() on this node.
-struct Settled {
-  bool has_client = false;
-  std::uint64_t ticket = 0;  ///< that of the envelope
-  std::error_code error;
-  Applied result;
-};
-struct CommandsSettled {
-  std::vector<Settled> results;
-  std::size_t replies_bytes_max = 0;  ///< that the replica may keep now
-};
-/// A snapshot has replaced entries, so no Settled will come for them.
-struct StateRestored {};
 
 // Addresses.
 
@@ -139,8 +96,7 @@ struct Supplied {
   rpc::Body reply;
 };
 
-using Input = std::variant<core::Input, Tick, Flush, Submitted, BatchAppended, CommitRead, CommandsSettled,
-                           StateRestored, PeerLost, AddressGiven, ChangeWanted, VerifyWanted, CheckpointTaken,
-                           PlainSnapshotSaved, AllowedHistory, SnapshotFound, Supplied>;
+using Input = std::variant<Event, Tick, Flush, ForwardBatch, BatchAppended, PeerLost, AddressGiven, ChangeWanted,
+                           VerifyWanted, CheckpointTaken, PlainSnapshotSaved, AllowedHistory, SnapshotFound, Supplied>;
 
 }  // namespace libraft::protocol

@@ -40,31 +40,26 @@ struct StrangerMet {
 /// Profiles::differences() may have changed.
 struct OptionsReported {};
 
-/// See core::Output::permit.
+/// See Effects::permit.
 struct CampaignPermit {
-  core::Output::Permit wish;
+  Effects::Permit wish;
 };
 /// Transfers leadership, after the proposals that wait.
 struct HandOver {
   NodeId successor;
 };
 
-/// Proposes these entries together, in the current term. Each has its envelope.
+/// Proposes the entries that another node has forwarded: together, and in the current term.
 struct AppendBatch {
-  BatchId batch;
+  Routing sender;
+  std::uint64_t number = 0;
   std::vector<Bytes> entries;
 };
-/// Asks for a read index.
-struct ReadCommit {
-  Duration timeout;
-};
-/// These calls of submit() have ended. Each Settled has the ticket of its Submission.
-struct CallsApplied {
-  std::vector<Settled> results;
-};
-struct CallFailed {
-  std::uint64_t ticket = 0;
-  std::error_code error;
+/// Answers ForwardBatch.
+struct BatchAnswered {
+  NodeId from;
+  std::uint64_t number = 0;
+  bool is_appended = false;
 };
 
 /// Without an error, the change can go to the core.
@@ -91,18 +86,19 @@ struct Verified {
 
 /// New kinds may be added. A Failure fails the node, after the messages have left.
 using Action =
-    std::variant<Report, Mark, Failure, RpcUnreadable, PeersChanged, CampaignPermit, HandOver, AppendBatch, ReadCommit,
-                 CallsApplied, CallFailed, ChangeJudged, ChangeHandedOver, TakeCheckpoint, Verified, StoreMetadata,
-                 Revelation, FindSnapshot, SupplyEntries, SupplySnapshot, CopyGivenUp, StrangerMet, OptionsReported>;
+    std::variant<Report, Mark, Failure, RpcUnreadable, PeersChanged, CampaignPermit, HandOver, AppendBatch,
+                 BatchAnswered, ChangeJudged, ChangeHandedOver, TakeCheckpoint, Verified, StoreMetadata, Revelation,
+                 FindSnapshot, SupplyEntries, SupplySnapshot, CopyGivenUp, StrangerMet, OptionsReported>;
 
 struct Output {
   std::vector<Outgoing> messages;
   std::vector<Event> events;    ///< for later steps
   std::vector<Action> actions;  ///< in the order in which they are due
-  /// For the core, within this step. Protocol::step() leaves none.
-  std::vector<core::Notice> notices;
+  /// Passive events for the core, within this step. Protocol::step() leaves none.
+  std::vector<Event> notices;
 
   void send(const rpc::Rpc& rpc);
+  void probe(NodeId peer) { messages.push_back({{rpc::route_to(peer), ProbeRequest{}}, {}}); }
   void mark(Mark mark) { actions.emplace_back(mark); }
   template <class... Args>
   void log(LogLevel level, fmt::format_string<Args...> text, Args&&... args) {

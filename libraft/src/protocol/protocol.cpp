@@ -1,10 +1,12 @@
 #include "protocol/protocol.hpp"
 
 #include "base/overloaded.hpp"
+#include "codec/previous_wire.hpp"
 #include "codec/rpc_codec.hpp"
 #include "core/members.hpp"
 #include "core/queries.hpp"
 #include "core/strangers.hpp"
+#include "protocol/forwarding.hpp"
 
 #include <libraft/error.hpp>
 
@@ -31,13 +33,24 @@ bool has_right_direction(const rpc::Rpc& rpc) {
                                      rpc::Forwarded, rpc::JoinWanted, rpc::CheckpointWanted>(rpc.body);
 }
 
-void pass_on(const core::Output& wanted, Output& out) {
-  for (const NodeId peer : wanted.probes) out.send(rpc::request_to(peer, {}, rpc::Probe{}));
-  if (wanted.permit != core::Output::Permit::keep) out.actions.emplace_back(CampaignPermit{wanted.permit});
+CoreStart with_rules(CoreStart start, const NodeOptions& options, const Protocol::Setup& setup) {
+  start.quiescence_interval = options.sleep_interval;
+  start.preferred_leader = options.preferred_leader;
+  start.gates_campaigns = setup.gates_campaigns;
+  start.reports_readiness = true;
+  start.omits_replies = setup.omits_replies;
+  start.shares_log = setup.shares_log;
+  start.stored_commit = setup.metadata.commit;
+  return start;
+}
+
+/// Turns the effects that no subsystem takes from a step into actions.
+void pass_on(const Effects& wanted, Output& out) {
+  if (wanted.permit != Effects::Permit::keep) out.actions.emplace_back(CampaignPermit{wanted.permit});
   if (wanted.handover) {
-    out.log(LogLevel::info, "handing over to node {}, {}", wanted.handover->value,
-            wanted.is_by_priority ? "which has a higher priority" : "the preferred leader");
-    out.actions.emplace_back(HandOver{*wanted.handover});
+    out.log(LogLevel::info, "handing over to node {}, {}", wanted.handover->successor.value,
+            wanted.handover->is_by_priority ? "which has a higher priority" : "the preferred leader");
+    out.actions.emplace_back(HandOver{wanted.handover->successor});
   }
   if (const LogId lost = wanted.lost_commit; lost != LogId{}) {
     out.actions.emplace_back(Failure{
@@ -55,13 +68,9 @@ void pass_on(const core::Output& wanted, Output& out) {
 Protocol::Protocol(const NodeOptions& options, const CoreStart& start, Setup setup)
     : options_(&options),
       self_(start.recovered.identity),
-      core_(core::make_core({options.core, setup.limits}, start,
-                            {options.sleep_interval, options.preferred_leader, setup.gates_campaigns, true,
-                             setup.omits_replies, setup.shares_log, setup.metadata.commit},
-                            setup.tombstone)),
+      core_(core::make_core({options.core, setup.limits}, with_rules(start, options, setup), setup.tombstone)),
       status_(core_.status()),
       awaits_voters_(core::awaits_voters(core_)),
-      forwarding_(setup.origin, setup.name),
       profiles_(self_.node, {setup.shares_log, setup.rpc_bytes_max, setup.replace_after, setup.first_voters}),
       restore_check_(options, start, setup.judging == Judging::all && setup.metadata.starts.size() <= 1),
       handshake_(options.core, start, std::move(setup.metadata), setup.judging),
@@ -77,14 +86,11 @@ const Event* Protocol::step(TimePoint now, Input& input, Effects& effects, Outpu
   const Context context{*options_, self_, core_, status_, now, out};
   const Event* handled = nullptr;
   std::visit(base::Overloaded{
-                 [&](core::Input& for_core) { handled = step_core(context, for_core, effects); },
+                 [&](Event& event) { handled = step_core(context, event, effects); },
                  [&](Tick&) { on_tick(context); },
                  [&](Flush&) { on_flush(context); },
-                 [&](Submitted& calls) { forwarding_.take(context, std::move(calls)); },
-                 [&](BatchAppended& batch) { forwarding_.take(context, batch); },
-                 [&](CommitRead& read) { forwarding_.take(context, read); },
-                 [&](CommandsSettled& settled) { forwarding_.take(context, std::move(settled)); },
-                 [&](StateRestored& restored) { forwarding_.take(context, restored); },
+                 [&](ForwardBatch& batch) { forwarding::take(context, std::move(batch)); },
+                 [&](BatchAppended& batch) { forwarding::take(context, batch); },
                  [&](PeerLost& lost) { addresses_.take(context, lost); },
                  [&](AddressGiven& given) { addresses_.take(context, given); },
                  [&](ChangeWanted& change) {
@@ -100,8 +106,12 @@ const Event* Protocol::step(TimePoint now, Input& input, Effects& effects, Outpu
              },
              input);
   if (handled != nullptr && read_clocks) profiles_.on_step(context, *handled, effects, read_clocks);
-  if (!is_one_of<core::Input, Flush, Submitted, BatchAppended, CommandsSettled>(input)) revise();
-  for (core::Notice& notice : out.notices) pass_on(core::step(core_, now, std::move(notice), effects), out);
+  if (!is_one_of<Event, Flush, ForwardBatch, BatchAppended>(input)) revise();
+  for (const Event& notice : out.notices) {
+    Effects passive;
+    core::step(core_, now, notice, passive);
+    pass_on(passive, out);
+  }
   out.notices.clear();
   awaits_voters_ = awaits_voters_ && core::awaits_voters(core_);
   return handled;
@@ -113,24 +123,27 @@ void Protocol::route(TimePoint now, std::vector<Message>& messages) {
                     [this](NodeId peer) { return addresses_.is_certain(peer); });
 }
 
-const Event* Protocol::step_core(const Context& context, core::Input& input, Effects& effects) {
-  const Event* const event = std::get_if<Event>(&input);
-  if (event == nullptr) {
-    auto* const round = std::get_if<core::RoundEnded>(&std::get<core::Notice>(input));
-    if (round != nullptr && !is_idle()) round->is_busy = true;
-    if (std::holds_alternative<core::LossAccepted>(std::get<core::Notice>(input))) repair_source_.accept_loss();
-  } else if (const auto* received = std::get_if<MessageReceived>(event)) {
-    if (!on_message(context, received->message)) return nullptr;
-  } else if (const auto* changed = std::get_if<PeerChanged>(event)) {
+const Event* Protocol::step_core(const Context& context, Event& event, Effects& effects) {
+  if (auto* received = std::get_if<MessageReceived>(&event)) {
+    codec::from_wire(received->message);
+    // Each RPC wakes the core.
+    if (!on_message(context, received->message) && !core::is_rpc(received->message.body)) return nullptr;
+  } else if (const auto* changed = std::get_if<PeerChanged>(&event)) {
     if (!relay_.on_peer_changed(*changed)) return nullptr;
+  } else if (auto* round = std::get_if<RoundEnded>(&event)) {
+    round->is_busy = round->is_busy || !is_idle();
+  } else if (std::holds_alternative<LossAccepted>(event)) {
+    repair_source_.accept_loss();
   }
-  const core::Output wanted = core::step(core_, context.now, input, effects);
-  pass_on(wanted, context.out);
-  // Comparisons begin with a heartbeat, and a new follower can catch up after the last one.
-  if (event == nullptr && core::is_quiescent(core_) && comparison_.is_due_early(context)) {
-    context.out.notices.emplace_back(core::RoundEnded{.is_busy = true});
+  core::step(core_, context.now, event, effects);
+  pass_on(effects, context.out);
+  if (core::is_passive(event)) {
+    // Comparisons begin with a heartbeat, and a new follower can catch up after the last one.
+    if (core::is_quiescent(core_) && comparison_.is_due_early(context))
+      context.out.notices.emplace_back(RoundEnded{.is_busy = true});
+    return nullptr;
   }
-  if (event == nullptr || wanted.is_dropped) return nullptr;
+  if (effects.is_dropped) return nullptr;
   status_before_ = status_;
   status_ = core_.status();
   if (members_at_ != core_.configuration().at) {
@@ -138,23 +151,20 @@ const Event* Protocol::step_core(const Context& context, core::Input& input, Eff
     context.out.actions.emplace_back(PeersChanged{});
   }
   for (Outgoing& outgoing : effects.messages) handshake_.attach(context, outgoing.message);
-  handshake_.on_step(context, *event, status_before_);
+  handshake_.on_step(context, event, status_before_);
   if (effects.refused && effects.refused->reason == PeerRefused::Reason::another_cluster) {
-    handshake_.on_refused(context, std::get<MessageReceived>(*event).message);
+    handshake_.on_refused(context, std::get<MessageReceived>(event).message);
   }
   if (status_.commit != status_before_.commit)
     handshake_.set_address(context, addresses_.on_committed(core_.committed_configuration().value));
   if (effects.restore) comparison_.on_restore();
-  return event;
+  return &event;
 }
 
 bool Protocol::on_message(const Context& context, const Message& message) {
   const NodeId peer = message.route.from;
   if (!version_check_.on_message(context, message)) return false;
-  const codec::Unpacked unpacked = codec::unpack(message);
   relay_.on_message(context, message);
-  if (unpacked.error) context.out.actions.emplace_back(RpcUnreadable{});
-  if (!unpacked.is_for_core) context.out.notices.emplace_back(core::RpcReceived{peer, !is_request(message.body)});
   if (awaits_voters_ && is_request(message.body)) handshake_.ask_latecomer(context, peer);
   if (addresses_.has_moved() && is_request(message.body) &&
       !core::is_of_other_cluster(message.route, status_.founder) && addresses_.on_called(peer)) {
@@ -162,13 +172,24 @@ bool Protocol::on_message(const Context& context, const Message& message) {
     revise();
   }
   if (!handshake_.on_message(context, message)) return false;
-  for (const rpc::Rpc& rpc : unpacked.rpcs) {
-    if (!restore_check_.on_rpc(context, rpc) || !handshake_.on_rpc(context, rpc)) return false;
-    if (rpc.is_attached && !handshake_.on_vote(context, message)) return false;
-    // An attached profile counts only after the step of the core, and the core answers a probe.
-    if (!rpc.is_attached && !is_one_of<rpc::Probe>(rpc.body)) on_rpc(context, rpc);
+  if ((!message.note.empty() || core::is_rpc(message.body)) && !on_note(context, message)) return false;
+  // An answer through another member does not prove an address.
+  if (std::holds_alternative<ProbeReply>(message.body) && message.route.exchange != kRelayedExchange &&
+      !core::is_of_other_cluster(message.route, status_.founder)) {
+    addresses_.on_probed(context, peer);
+    revise();
   }
-  return unpacked.is_for_core;
+  return true;
+}
+
+bool Protocol::on_note(const Context& context, const Message& message) {
+  const auto [rpc, error] = codec::unpack(message);
+  if (error) context.out.actions.emplace_back(RpcUnreadable{});
+  if (!restore_check_.on_rpc(context, rpc) || !handshake_.on_rpc(context, rpc)) return false;
+  // An attached profile counts only after the step of the core.
+  if (rpc.is_attached) return handshake_.on_vote(context, message);
+  on_rpc(context, rpc);
+  return true;
 }
 
 void Protocol::on_rpc(const Context& context, const rpc::Rpc& rpc) {
@@ -180,11 +201,10 @@ void Protocol::on_rpc(const Context& context, const rpc::Rpc& rpc) {
   if (addresses_.has_moved() && is_one_of<rpc::JoinWanted>(rpc.body))
     return context.reply(rpc.route, rpc::JoinReply{{}, "the node that it asks has moved, or is a copy"});
   RepairSource::on_rpc(context, rpc);
-  forwarding_.on_rpc(context, rpc);
+  forwarding::on_rpc(context, rpc);
   joining_.on_rpc(context, rpc, addresses_.in_use(),
                   [&](std::size_t voters) { return profiles_.judge_growth(context, voters); });
-  // An answer through another member does not prove an address.
-  if (rpc.route.exchange != kRelayedExchange || !is_one_of<rpc::ProbeReply>(rpc.body)) addresses_.on_rpc(context, rpc);
+  addresses_.on_rpc(context, rpc);
   comparison_.on_rpc(context, rpc);
   profiles_.on_rpc(context, rpc);
   relay_.on_rpc(context, rpc, [this](NodeId peer) { return addresses_.is_certain(peer); });
@@ -194,7 +214,6 @@ void Protocol::on_rpc(const Context& context, const rpc::Rpc& rpc) {
 void Protocol::on_tick(const Context& context) {
   handshake_.on_time(context);
   restore_check_.on_time(context);
-  forwarding_.on_time(context);
   joining_.on_time(context);
   addresses_.on_time(context);
   comparison_.on_time(context);
@@ -202,10 +221,9 @@ void Protocol::on_tick(const Context& context) {
 }
 
 void Protocol::on_flush(const Context& context) {
-  forwarding_.flush(context);
   judge_changes(context);
   if (awaits_voters_ && handshake_.have_all_answered(context)) {
-    context.out.notices.emplace_back(core::VotersAnswered{});
+    context.out.notices.emplace_back(VotersAnswered{});
   }
 }
 
@@ -226,7 +244,7 @@ void Protocol::judge_changes(const Context& context) {
 TimePoint Protocol::next_deadline() const {
   // A peer that is down does not wake a quiescent node. It sends a handshake itself when it starts.
   const TimePoint of_handshake = core::is_quiescent(core_) ? kNever : handshake_.next_deadline();
-  return std::min({core_.next_deadline(), of_handshake, forwarding_.next_deadline(), side_deadline_});
+  return std::min({core_.next_deadline(), of_handshake, side_deadline_});
 }
 
 void Protocol::revise() {
@@ -246,8 +264,8 @@ void Protocol::prefetch_members() const {
 
 /// Returns true if no machine waits for a peer or for the timers of the core.
 bool Protocol::is_idle() const {
-  return forwarding_.is_idle() && handshake_.is_idle() && joining_.is_idle() && addresses_.is_idle() &&
-         comparison_.is_idle() && restore_check_.asked().empty() && changes_.empty();
+  return handshake_.is_idle() && joining_.is_idle() && addresses_.is_idle() && comparison_.is_idle() &&
+         restore_check_.asked().empty() && changes_.empty();
 }
 
 void Protocol::follow_members() {

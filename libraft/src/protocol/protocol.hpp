@@ -8,7 +8,6 @@
 #include "protocol/agreement/profiles.hpp"
 #include "protocol/comparison.hpp"
 #include "protocol/context.hpp"
-#include "protocol/forwarding.hpp"
 #include "protocol/handshake.hpp"
 #include "protocol/input.hpp"
 #include "protocol/joining.hpp"
@@ -31,13 +30,12 @@ class LIBRAFT_EXPORT Protocol {
     Metadata metadata;              ///< the stored ones
     std::uint64_t origin = 0;       ///< a random number that no other core has used
     std::size_t rpc_bytes_max = 0;  ///< of the transport
-    bool gates_campaigns = false;   ///< see core::Policy
+    bool gates_campaigns = false;   ///< see CoreStart
     Judging judging = Judging::all;
-    bool omits_replies = false;  ///< see core::Policy
+    bool omits_replies = false;  ///< see CoreStart
     core::Tombstone tombstone = {};
-    std::optional<SessionName> name = {};  ///< of the session of this core; `origin` is then its origin
     AllowedHistory allowed_history = {};
-    bool shares_log = false;                     ///< see core::Policy
+    bool shares_log = false;                     ///< see CoreStart
     std::optional<Duration> replace_after = {};  ///< see Surroundings
     base::Limits limits = {};
     std::size_t first_voters = 0;  ///< see Surroundings
@@ -47,13 +45,13 @@ class LIBRAFT_EXPORT Protocol {
   Protocol(const NodeOptions& options, const CoreStart& start, Setup setup);
 
   /// Handles one input, whose data it may take, and adds to `out`. If the core has handled an event, it replaces the
-  /// contents of `effects` and returns the event, which lies in `input`. Otherwise it returns null.
-  /// Without `read_clocks`, the node exchanges no profiles.
+  /// contents of `effects`. Unless that event is passive, it returns it, which lies in `input`. Otherwise it returns
+  /// null. Without `read_clocks`, the node exchanges no profiles.
   const Event* step(TimePoint now, Input& input, Effects& effects, Output& out, const ReadClocks& read_clocks = {});
   /// Chooses the ways of the messages that leave now; see Relay::on_sending().
   void route(TimePoint now, std::vector<Message>& messages);
   /// Returns false if a Flush would do nothing.
-  [[nodiscard]] bool wants_flush() const { return !forwarding_.is_idle() || awaits_voters_ || !changes_.empty(); }
+  [[nodiscard]] bool wants_flush() const { return awaits_voters_ || !changes_.empty(); }
   /// Returns when to pass the next Tick.
   [[nodiscard]] TimePoint next_deadline() const;
 
@@ -70,7 +68,6 @@ class LIBRAFT_EXPORT Protocol {
   }
   [[nodiscard]] const Addresses& addresses() const { return addresses_; }
   [[nodiscard]] const Comparison& comparison() const { return comparison_; }
-  [[nodiscard]] const Forwarding& forwarding() const { return forwarding_; }
   [[nodiscard]] const Handshake& handshake() const { return handshake_; }
   [[nodiscard]] const Profiles& profiles() const { return profiles_; }
   /// Changes with each step that may change the addresses, the comparison or the joining. Most steps do not.
@@ -81,9 +78,10 @@ class LIBRAFT_EXPORT Protocol {
   void prefetch_members() const;
 
  private:
-  const Event* step_core(const Context& context, core::Input& input, Effects& effects);
-  /// Returns true if the core gets the message too.
+  const Event* step_core(const Context& context, Event& event, Effects& effects);
+  // These return false if the message must count as lost.
   [[nodiscard]] bool on_message(const Context& context, const Message& message);
+  [[nodiscard]] bool on_note(const Context& context, const Message& message);
   void on_rpc(const Context& context, const rpc::Rpc& rpc);
   void on_tick(const Context& context);
   void on_flush(const Context& context);
@@ -106,7 +104,6 @@ class LIBRAFT_EXPORT Protocol {
 
   VersionCheck version_check_;
   Relay relay_;
-  Forwarding forwarding_;
   Profiles profiles_;
   RestoreCheck restore_check_;
   Handshake handshake_;

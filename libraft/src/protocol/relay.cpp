@@ -1,5 +1,6 @@
 #include "protocol/relay.hpp"
 
+#include "codec/previous_wire.hpp"
 #include "codec/rpc_codec.hpp"
 #include "core/members.hpp"
 #include "core/queries.hpp"
@@ -23,15 +24,19 @@ constexpr std::size_t kCarriersMax = 64;
 /// The Routing::exchange of a message that this node passes on, until it leaves.
 constexpr std::uint64_t kPassedOnExchange = kRelayedExchange - 1;
 
-/// Returns a request to `to` from the sender of `route`.
-Message message_with(rpc::Body body, NodeId to, const Routing& route, Incarnation founder) {
-  return codec::pack(
-      {{route.cluster, route.group, route.from, to, route.from_incarnation, {}, founder}, std::move(body)});
+Routing from_sender_of(const Routing& route, NodeId to, Incarnation founder) {
+  return {route.cluster, route.group, route.from, to, route.from_incarnation, {}, founder};
+}
+
+/// The relay passes the message on as it is, so it must be in a wire that its receiver can read.
+rpc::Relayed for_relay(const Context& context, Message message) {
+  codec::to_wire(context.cluster_version(), message);
+  return {std::move(message)};
 }
 
 Message wrapped(const Context& context, Message message, NodeId via) {
-  const Routing route = message.route;
-  return message_with(rpc::Relayed{std::move(message)}, via, route, context.status.founder);
+  const Routing route = from_sender_of(message.route, via, context.status.founder);
+  return codec::pack({route, for_relay(context, std::move(message))});
 }
 
 }  // namespace
@@ -88,7 +93,7 @@ bool Relay::answer_carrier(const Context& context, Message& message) {
                                     [&message](const Carrier& each) { return each.origin == message.route.to; });
   if (carrier == carriers_.rend()) return false;
   const Routing own = message.route;
-  rpc::Rpc reply = rpc::reply_to(carrier->route, context.status.founder, rpc::Relayed{std::move(message)});
+  rpc::Rpc reply = rpc::reply_to(carrier->route, context.status.founder, for_relay(context, std::move(message)));
   reply.route.cluster = own.cluster;
   reply.route.group = own.group;
   reply.route.from = own.from;
@@ -101,7 +106,7 @@ bool Relay::answer_carrier(const Context& context, Message& message) {
 void Relay::probe(const Context& context, Link& link, const Routing& route, std::vector<Message>& probes) const {
   const Duration timeout = context.options.core.election_timeout;
   link.probe_at = context.now + timeout * (1 << link.probe_doublings);
-  const Message probe = message_with(rpc::Probe{}, link.peer, route, {});
+  const Message probe{from_sender_of(route, link.peer, {}), ProbeRequest{}};
   if (link.is_relayed) {
     if (link.direct_probes < kQuietProbes) ++link.direct_probes;
     return probes.push_back(probe);
@@ -173,7 +178,7 @@ void Relay::take_own(const Context& context, const rpc::Rpc& rpc, const IsAddres
 /// The core keeps the last way on which the peer was heard, also while the peer is silent.
 void Relay::tell_core(const Context& context, const Link& link) {
   const NodeId via = link.is_relayed ? link.via : NodeId{};
-  if (core::relay_of(context.core, link.peer) != via) context.out.notices.emplace_back(core::Detour{link.peer, via});
+  if (core::relay_of(context.core, link.peer) != via) context.out.notices.emplace_back(Detour{link.peer, via});
 }
 
 /// The last messages on a detour arrive after the link has answered again.

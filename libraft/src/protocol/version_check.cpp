@@ -1,7 +1,5 @@
 #include "protocol/version_check.hpp"
 
-#include "core/announcement.hpp"
-
 #include <utility>
 
 namespace libraft::protocol {
@@ -9,7 +7,7 @@ namespace libraft::protocol {
 bool VersionCheck::on_message(const Context& context, const Message& message) {
   const NodeId peer = message.route.from;
   if (const auto* reply = std::get_if<AppendEntriesReply>(&message.body); reply != nullptr && peer == asked_) {
-    on_answer(context, peer, core::announcement_in(*reply));
+    on_answer(context, peer, reply->announcement.value_or(Announcement{}).versions);
   }
   const bool is_refused = is_refused_ && peer == asked_ && is_request(message.body);
   const Configuration& members = context.members();
@@ -21,7 +19,7 @@ bool VersionCheck::on_message(const Context& context, const Message& message) {
   if ((is_refused || append != nullptr) && context.now >= ask_at_) {
     ask_at_ = context.now + context.options.core.heartbeat_interval;
     if (std::exchange(asked_, peer) != peer) is_refused_ = false;
-    context.out.messages.push_back({{rpc::request_to(peer, context.status.founder, {}).route, AppendEntries{}}, {}});
+    context.out.messages.push_back({{rpc::route_to(peer, context.status.founder), AppendEntries{}}, {}});
   }
   return !is_refused;
 }

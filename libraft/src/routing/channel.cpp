@@ -1,5 +1,7 @@
 #include "routing/channel.hpp"
 
+#include "codec/previous_wire.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -106,14 +108,22 @@ void Channel::request(NodeId to, const host_rpc::Body& body) {
       std::none_of(first_hosts_.begin(), first_hosts_.end(), is_it)) {
     return;
   }
-  Message message = host_rpc::pack({self_.cluster, self_.group, self_.node, to, {}, {}, founder_for(body)}, body, true);
+  Message message = request_with(to, body);
   send({&message, 1});
+}
+
+Message Channel::request_with(NodeId to, const host_rpc::Body& body) const {
+  Message message = host_rpc::pack({self_.cluster, self_.group, self_.node, to, {}, {}, founder_for(body)}, body, true);
+  // All other kinds must reach a host of another placement too, which may have the previous release.
+  const bool is_for_member =
+      std::holds_alternative<host_rpc::Calls>(body) || std::holds_alternative<host_rpc::Poll>(body);
+  codec::to_wire(is_for_member ? cluster_version_.load() : kOldestClusterVersion, message);
+  return message;
 }
 
 void Channel::visit(const Peer& host, const host_rpc::Body& body) {
   connect();
-  Message message =
-      host_rpc::pack({self_.cluster, self_.group, self_.node, host.id, {}, {}, founder_for(body)}, body, true);
+  Message message = request_with(host.id, body);
   const std::lock_guard lock(transport_mutex_);
   if (!transport_) return;
   const auto is_it = [&host](const Peer& peer) { return peer.id == host.id && peer.address == host.address; };
@@ -131,6 +141,8 @@ void Channel::reply(const Routing& request, const host_rpc::Body& body) {
   Message message =
       host_rpc::pack({self_.cluster, self_.group, self_.node, request.from, {}, {}, founder_for(body)}, body, false);
   message.route.exchange = request.exchange;
+  message.route.version = request.version;
+  codec::to_wire(cluster_version_, message);
   send({&message, 1});
 }
 
@@ -146,6 +158,7 @@ void Channel::send(std::span<Message> messages) {
 void Channel::receive(std::span<Message> messages) {
   for (Message& message : messages) {
     const bool is_for_host = host_rpc::is_carrier(message);
+    if (is_for_host) codec::from_wire(message);
     Result<host_rpc::Body> body = is_for_host ? host_rpc::unpack(message) : errc::unknown_kind;
     const std::lock_guard lock(sink_mutex_);
     if (body) listener_->on_rpc(message.route, is_request(message.body), *std::move(body));

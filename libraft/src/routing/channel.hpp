@@ -60,6 +60,8 @@ class LIBRAFT_EXPORT Channel final : private MessageSink {
   [[nodiscard]] Incarnation founder_for(const host_rpc::Body& body) const {
     return has_history_ || !host_rpc::is_of_recovery(body) ? founder() : Incarnation{};
   }
+  /// Lets calls use the kinds of this committed version of the placement group, which each of its hosts can read.
+  void set_cluster_version(std::uint32_t version) { cluster_version_ = version; }
   [[nodiscard]] Hosts hosts();
 
   void request(NodeId to, const host_rpc::Body& body);
@@ -77,6 +79,7 @@ class LIBRAFT_EXPORT Channel final : private MessageSink {
 
   void receive(std::span<Message> messages) override;
   void peer_changed(NodeId peer, PeerEvent event) override;
+  [[nodiscard]] Message request_with(NodeId to, const host_rpc::Body& body) const;
   void send(std::span<Message> messages);
   void set_peers(std::span<const Peer> peers);
   /// Call it with `transport_mutex_`.
@@ -87,6 +90,7 @@ class LIBRAFT_EXPORT Channel final : private MessageSink {
   const TransportLimits limits_;
   std::atomic<std::uint64_t> founder_ = 0;
   std::atomic<bool> has_history_ = true;
+  std::atomic<std::uint32_t> cluster_version_ = kOldestClusterVersion;
 
   std::mutex transport_mutex_;  // before `sink_mutex_`, because a transport may report while it sends
   std::unique_ptr<Transport> transport_;

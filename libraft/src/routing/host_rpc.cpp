@@ -1,6 +1,7 @@
 #include "routing/host_rpc.hpp"
 
 #include "codec/fields.hpp"
+#include "codec/previous_wire.hpp"
 #include "platform/errors.hpp"
 
 #include <algorithm>
@@ -12,8 +13,6 @@ namespace {
 
 using codec::MaybeConst;
 
-/// The RPCs of a group travel with the number zero.
-constexpr std::uint64_t kCarrierNumber = 1;
 constexpr CodecLimits kHostLimits;
 constexpr std::size_t kBatchItemsMax = 1u << 20;
 constexpr std::size_t kClientBytesMax = 256;
@@ -81,7 +80,8 @@ void body_fields(auto& io, MaybeConst<Answers> auto& batch) {
     io.boolean(answer.is_absent, answer.is_relayed);
     io.varint(answer.leader.value);
     error_fields(io, answer.error);
-    io.varint(answer.result.index.value, answer.result.term.value);
+    io.varint(answer.result.index.value);
+    answer.kind == Call::Kind::locate ? io.varint(answer.cluster_version) : io.varint(answer.result.term.value);
     io.text(answer.result.reply);
   }
 }
@@ -109,13 +109,7 @@ void body_fields(auto& io, MaybeConst<Hello> auto& hello) {
 
 void body_fields(auto& io, MaybeConst<Standing> auto& standing) {
   for (auto& founder : io.count(standing.ancestors, kBatchItemsMax, sizeof(Incarnation))) io.fixed(founder.value);
-  // The wire of release 0.13.0 has four further flags, which nobody reads.
-  bool is_recovered = false;
-  bool is_complete = false;
-  bool is_restored = true;
-  bool is_alone = false;
-  io.boolean(standing.is_live, standing.is_empty, is_recovered, is_complete, is_restored, is_alone,
-             standing.lists_receiver);
+  io.boolean(standing.is_live, standing.is_empty, standing.lists_receiver);
   io.fixed(standing.recorded.value, standing.disk.value);
 }
 
@@ -165,9 +159,7 @@ void choose_kind(std::size_t kind, Body& body) {
 }  // namespace
 
 bool is_carrier(const Message& message) {
-  if (const auto* request = std::get_if<ReadIndex>(&message.body)) return *request == ReadIndex{{}, kCarrierNumber};
-  const auto* const reply = std::get_if<ReadIndexReply>(&message.body);
-  return reply != nullptr && reply->term == Term{} && reply->number == kCarrierNumber;
+  return codec::rpc_service_of(message) == RpcService::host;
 }
 
 Message pack(const Routing& route, const Body& body, bool is_request) {
@@ -175,8 +167,7 @@ Message pack(const Routing& route, const Body& body, bool is_request) {
   codec::Encoder io{codec::Writer(bytes)};
   io.out.byte(static_cast<std::uint8_t>(body.index()));
   std::visit([&io](const auto& alternative) { body_fields(io, alternative); }, body);
-  const MessageBody carrier =
-      is_request ? MessageBody(ReadIndex{{}, kCarrierNumber}) : ReadIndexReply{{}, kCarrierNumber, false, {}};
+  const MessageBody carrier = is_request ? MessageBody(RpcRequest{RpcService::host}) : RpcReply{RpcService::host};
   return {route, carrier, Bytes(std::move(bytes))};
 }
 

@@ -77,6 +77,22 @@ TEST_CASE("the bytes of messages in version 2 are fixed") {
   CHECK(bytes_of(ReadIndexReply{{5}, 300, true, {7}}) == "020c" + head + "05ac020107");
 }
 
+TEST_CASE("the bytes of the kinds and fields of version 10 are fixed, and no other version has them") {
+  const std::string head(2 * 49, '0');
+  const std::vector<std::pair<MessageBody, std::string>> expected{
+      {AppendEntriesReply{{5}, true, {6}, {}, {}, 9, sample_announcement()},
+       "0a06" + head + "05010600000009" + "0a09ac02" + "03" + "01000100" + "e0a712" + "d00f"},
+      {ProbeRequest{}, "0a0d" + head},
+      {ProbeReply{{5}}, "0a0e" + head + "05"},
+      {RpcRequest{RpcService::host}, "0a0f" + head + "01"},
+      {RpcReply{RpcService::node}, "0a10" + head + "00"}};
+  for (const auto& [body, digits] : expected) {
+    const std::string bytes = encoded(Message{{}, body});
+    CHECK(hex(bytes) == digits);
+    CHECK_FALSE(decoded('\2' + bytes.substr(1)));
+  }
+}
+
 // docs/internals/formats.md shows these bytes.
 TEST_CASE("the bytes of an entry with a configuration in version 2 are fixed") {
   const Peer first{{1}, "a:1", {0x11}};
@@ -233,7 +249,7 @@ TEST_CASE("an unknown version is refused by name") {
 
 TEST_CASE("an unknown kind of message is refused by name, whatever follows it") {
   std::string reason;
-  for (const char kind : {'\0', '\x0d', '\xff'}) {
+  for (const char kind : {'\0', '\x11', '\xff'}) {
     CHECK(decoded(std::string{'\x02', kind}, {}, &reason).error() == errc::unknown_kind);
   }
   CHECK(reason == "unknown kind of message 255 at byte 1");

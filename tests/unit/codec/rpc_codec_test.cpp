@@ -27,17 +27,16 @@ TEST_CASE("each kind of RPC survives its encoding, and no part of its note is an
       Relayed{{{{1}, {2}, {3}, {4}, {33}, {}}, TimeoutNow{{5}}}},
       Recovered{{1u << 20}},
       ProfileWanted{TimePoint(Duration(7)), std::chrono::seconds(-30)},
-      Profile{TimePoint(Duration(-7)), WallTime(std::chrono::hours(1000)), {1, 0, 1u << 20}},
-      Probe{},
-      ProbeReply{{5}}};
+      Profile{TimePoint(Duration(-7)), WallTime(std::chrono::hours(1000)), {1, 0, 1u << 20}}};
   REQUIRE(bodies.size() == std::variant_size_v<Body>);
   for (const Body& body : bodies) {
     CAPTURE(body.index());
-    const Rpc sent = std::holds_alternative<ProbeReply>(body) ? reply_to({}, {8}, body) : request_to({2}, {8}, body);
+    const Rpc sent = body.index() % 2 == 0 ? reply_to({}, {8}, body) : request_to({2}, {8}, body);
     const Message message = codec::pack(sent);
     const codec::Unpacked unpacked = codec::unpack(message);
-    CHECK((unpacked.rpcs == std::vector{sent}));
-    CHECK(unpacked.is_for_core == message.note.empty());
+    CHECK(unpacked.rpc == sent);
+    CHECK_FALSE(unpacked.error);
+    CHECK(message.body == (sent.is_request ? MessageBody(RpcRequest{}) : MessageBody(RpcReply{})));
     for (std::size_t size = 1; size < message.note.size(); ++size) {
       CHECK(codec::unpack({message.route, message.body, message.note.slice(0, size)}).error);
     }
@@ -45,19 +44,18 @@ TEST_CASE("each kind of RPC survives its encoding, and no part of its note is an
 }
 
 TEST_CASE("a request of an unknown kind is an error, and stands for one that is declined") {
-  const codec::Unpacked unpacked = codec::unpack({{}, ReadIndex{}, Bytes("\x12")});
+  const codec::Unpacked unpacked = codec::unpack({{}, RpcRequest{}, Bytes("\x12")});
   CHECK(unpacked.error == errc::unknown_kind);
-  CHECK((unpacked.rpcs == std::vector{Rpc{{}, Declined{}}}));
-  CHECK_FALSE(unpacked.is_for_core);
+  CHECK(unpacked.rpc == Rpc{{}, Declined{}});
+  CHECK(codec::unpack({{}, RpcRequest{RpcService::host}, Bytes("\x06")}).error == errc::unknown_kind);
 }
 
-TEST_CASE("a handshake travels with a message of Raft, which still reaches the core") {
-  Message message{{}, PreVoteReply{{5}, {}, false}};
+TEST_CASE("a handshake travels with a message of Raft") {
+  Message message{{}, ProbeReply{{5}}};
   const Handshake handshake{{{1, 77}}, {}, true, {33}};
   codec::attach(handshake, message);
   const codec::Unpacked unpacked = codec::unpack(message);
-  CHECK((unpacked.rpcs == std::vector{Rpc{{}, handshake, false, true}, Rpc{{}, ProbeReply{{5}}, false}}));
-  CHECK(unpacked.is_for_core);
+  CHECK(unpacked.rpc == Rpc{{}, handshake, false, true});
 }
 
 }  // namespace libraft::rpc

@@ -53,6 +53,10 @@ inline SnapshotMeta sample_meta() {
   return {{{kMax}, {7}}, {{{5}, {3}}, sample_configuration()}, 1u << 20, {kMax, 0}};
 }
 
+inline Announcement sample_announcement() {
+  return {{{10, 300}, 9}, Impairment::no_space, {true, false, true}, {Duration(300'000), Duration(2000), false}};
+}
+
 inline std::vector<Message> sample_messages() {
   std::vector<Message> messages;
   const auto add = [&](MessageBody body) {
@@ -88,6 +92,15 @@ inline std::vector<Message> sample_messages() {
     meta.configuration.value.versions.cluster = version;
     add(InstallSnapshot{{7}, meta, 0, Bytes("data")});
     messages.back().note = Bytes("beside a configuration");
+  }
+  add(AppendEntriesReply{{6}, true, {129}, {}, {}, 9, sample_announcement()});
+  add(ProbeRequest{});
+  add(ProbeReply{{kMax}});
+  for (const RpcService service : {RpcService::node, RpcService::host}) {
+    add(RpcRequest{service});
+    messages.back().note = Bytes("question");
+    add(RpcReply{service});
+    messages.back().note = Bytes("answer");
   }
   return messages;
 }

@@ -1,4 +1,5 @@
 // ReadOptions::max_age.
+#include "filtered_transport.hpp"
 #include "node_world.hpp"
 #include "support/catch.hpp"
 
@@ -22,8 +23,11 @@ struct WithFollower {
     world.run();
     return outcome;
   }
+  /// A read that stays without an answer would take a detour.
   void drop_read_requests() const {
-    world.network.drop_if([](const Message& message) { return std::holds_alternative<ReadIndex>(message.body); });
+    world.network.drop_if([](const Message& message) {
+      return std::holds_alternative<ReadIndex>(message.body) || carries<rpc::Relayed>(message);
+    });
   }
 
   NodeWorld world{3};

@@ -45,9 +45,7 @@ class FilteredTransport final : public Transport {
 /// Returns true if the message has an RPC of this kind.
 template <class Kind>
 bool carries(const Message& message) {
-  const std::vector<rpc::Rpc> rpcs = codec::unpack(message).rpcs;
-  return std::any_of(rpcs.begin(), rpcs.end(),
-                     [](const rpc::Rpc& rpc) { return std::holds_alternative<Kind>(rpc.body); });
+  return !message.note.empty() && std::holds_alternative<Kind>(codec::unpack(message).rpc.body);
 }
 
 /// Applies from the next start of the node on.

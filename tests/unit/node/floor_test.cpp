@@ -1,5 +1,5 @@
 // How old data reach the oldest cluster version that runs, and how nodes of older releases are refused.
-#include "core/announcement.hpp"
+#include "codec/previous_wire.hpp"
 #include "filtered_transport.hpp"
 #include "node_world.hpp"
 #include "protocol/envelope.hpp"
@@ -57,6 +57,7 @@ struct PlayedNode final : MessageSink {
     message.route.from = {1};
     message.route.from_incarnation = message.route.founder = {101};
     message.route.to = to;
+    codec::to_wire(version, message);
     transport->send({&message, 1});
   }
   void receive(std::span<Message> messages) override {
@@ -72,7 +73,7 @@ struct PlayedNode final : MessageSink {
       if (append == nullptr) continue;
       entries += append->entries.size();
       AppendEntriesReply reply{std::max(append->term, Term{1}), false, {}, append->previous.index, {}, 0};
-      core::announce({{version, 0}, version}, reply);
+      reply.announcement = Announcement{{{version, 0}, version}};
       send(message.route.from, reply);
     }
     return entries;

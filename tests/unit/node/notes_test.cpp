@@ -134,7 +134,7 @@ TEST_CASE("a repair asks a voter whose removal lies behind the damage, and count
     for (const Repair::Action& action : std::exchange(actions, {})) {
       const auto* const request = std::get_if<Message>(&action);
       if (request == nullptr) continue;
-      const rpc::Body body = codec::unpack(*request).rpcs.at(0).body;
+      const rpc::Body body = codec::unpack(*request).rpc.body;
       const auto* const wanted = std::get_if<rpc::EntriesWanted>(&body);
       if (wanted == nullptr) continue;
       Message reply = codec::pack(rpc::reply_to({}, {}, rpc::EntriesOffer{wanted->round, Holding::lacks, {}, {}, {}}));

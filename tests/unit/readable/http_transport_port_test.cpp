@@ -27,7 +27,8 @@ TEST_CASE("a server with an HttpTransport serves messages and the paths of the p
   const auto status = ask("GET /raft/status");
   CHECK(status.status == 200);
   CHECK(status.body == R"({"state":"follower"})");
-  for (const std::string path : {"appendentries", "requestvote", "installsnapshot", "timeoutnow", "readindex"}) {
+  for (const std::string path :
+       {"appendentries", "requestvote", "installsnapshot", "timeoutnow", "readindex", "probe", "rpc"}) {
     CHECK(ask("POST /raft/" + path, "{}").status == 503);  // not started
     const auto wrong_method = ask("GET /raft/" + path);
     CHECK(wrong_method.status == 405);

@@ -113,6 +113,8 @@ TEST_CASE("PeerQueue: a ReadIndex replaces a waiting one, but not one of a newer
 TEST_CASE("notes of their own and large notes use their own lane, count for its limit, and replace nothing") {
   const Message own{{}, libraft::ReadIndex{}, libraft::Bytes("note")};
   CHECK(lane_of(own) == Lane::notes);
+  CHECK(lane_of({{}, libraft::RpcRequest{}, own.note}) == Lane::notes);
+  CHECK(lane_of({{}, libraft::ProbeRequest{}}) == Lane::control);
   CHECK(lane_of({{}, libraft::PreVote{}, own.note}) == Lane::control);
   CHECK(lane_of({{}, libraft::PreVote{}, libraft::Bytes(std::string(1u << 20, 'n'))}) == Lane::notes);
   CHECK(queued_bytes(own) == queued_bytes(message(own.body)) + own.note.size());

@@ -1,4 +1,6 @@
 // The folders and messages in tests/data, which the programs of earlier commits wrote. Its README.md describes them.
+#include "codec/previous_wire.hpp"
+#include "codec/rpc_codec.hpp"
 #include "http_transport/message_json.hpp"
 #include "json_storage_fixture.hpp"
 #include "transport/tcp/frame.hpp"
@@ -152,6 +154,19 @@ std::vector<HttpExchange> exchanges_in(std::string_view folder) {
   return exchanges;
 }
 
+/// Returns what this release sends in a cluster of version 9 if it has the same to say.
+Message translated_twice(Message message) {
+  codec::from_wire(message);
+  CHECK_FALSE(codec::is_of_previous_wire(message));
+  if (!message.note.empty() && codec::rpc_service_of(message) != RpcService::host) {
+    const codec::Unpacked unpacked = codec::unpack(message);
+    CHECK_FALSE(unpacked.error);
+    codec::attach(unpacked.rpc.body, message);
+  }
+  codec::to_wire(9, message);
+  return message;
+}
+
 WireMessage accepted(const std::expected<WireMessage, MessageRefused>& outcome) {
   if (!outcome) FAIL(outcome.error().sentence);
   return *outcome;
@@ -168,6 +183,8 @@ TEST_CASE("stored data: each JSON message of the previous release is decoded, an
     CHECK(path_of(request.message.body) == exchange.path);
     CHECK(write_message(request, names).value_or("") == exchange.request);
     CHECK(write_message(reply, names).value_or("") == exchange.reply);
+    CHECK(translated_twice(request.message) == request.message);
+    CHECK(translated_twice(reply.message) == reply.message);
     kinds.insert({request.message.body.index(), reply.message.body.index()});
   }
   CHECK(kinds.size() == kRecordedKinds);
@@ -193,7 +210,7 @@ TEST_CASE("stored data: each TCP frame of the previous release is decoded, and e
     const Message message = std::get<Message>(decode(frame));
     transport::FrameWriter writer(kMessageBytesMax);
     std::string encoded;
-    for (const Bytes& piece : writer.write(message)) encoded += piece.view();
+    for (const Bytes& piece : writer.write(translated_twice(message))) encoded += piece.view();
     CHECK(encoded == frame);
     kinds.insert(message.body.index());
   }

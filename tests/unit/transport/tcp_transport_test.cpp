@@ -240,7 +240,7 @@ TEST_CASE("heartbeats do not wait behind large notes, nor behind notes whose ans
   REQUIRE(first.sink.wait([](const Told& told) { return told.count(2, PeerEvent::reachable) == 1; }));
   const Bytes large(std::string(4u << 20, 'n'));
   const Routing route = first.message(2, heartbeat()).route;
-  first.send({route, ReadIndex{}, Bytes("small")});
+  first.send({route, GENERATE(MessageBody(RpcRequest{}), MessageBody(ReadIndex{})), Bytes("small")});
   first.send({route, PreVote{}, large});
   first.send({route, PreVoteReply{}, large});
   first.send(2, heartbeat());

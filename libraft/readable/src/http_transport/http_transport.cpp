@@ -88,8 +88,8 @@ std::error_code HttpTransport::listen() {
 }
 
 void HttpTransport::add_routes(HttpServer& server) {
-  for (const char* path :
-       {"/raft/appendentries", "/raft/requestvote", "/raft/installsnapshot", "/raft/timeoutnow", "/raft/readindex"}) {
+  for (const char* path : {"/raft/appendentries", "/raft/requestvote", "/raft/installsnapshot", "/raft/timeoutnow",
+                           "/raft/readindex", "/raft/probe", "/raft/rpc"}) {
     server.route_with_priority(
         "POST", path, [this](const HttpRequest& request, const HttpAnswer& done) { done(receive_on_pool(request)); });
   }

@@ -5,7 +5,10 @@
 #include "schema/entry_json.hpp"
 #include "schema/fields.hpp"
 
+#include <libraft/status.hpp>
+
 #include <algorithm>
+#include <limits>
 #include <optional>
 #include <string>
 #include <utility>
@@ -93,6 +96,8 @@ class BodyReader {
 
   MessageBody read_index() { return ReadIndex{term(), in_.hex("number")}; }
 
+  MessageBody rpc() { return RpcRequest{service()}; }
+
   MessageBody reply_to(const PreVote&) {
     expect_pre_vote(true);
     return PreVoteReply{term(), Term{in_.u64("proposedTerm")}, in_.boolean("voteGranted"), in_.boolean("removed")};
@@ -109,6 +114,7 @@ class BodyReader {
     body.rejected.value = in_.u64("rejectedIndex");
     body.hint = log_id("hintIndex", "hintTerm");
     body.read_sequence = in_.u64_or("readSequence", 0);
+    if (in_.has("announcement")) body.announcement = announcement(in_.object("announcement"));
     return body;
   }
   MessageBody reply_to(const InstallSnapshot&) {
@@ -123,6 +129,8 @@ class BodyReader {
   MessageBody reply_to(const ReadIndex&) {
     return ReadIndexReply{term(), in_.hex("number"), in_.boolean("confirmed"), LogIndex{in_.u64("index")}};
   }
+  MessageBody reply_to(const ProbeRequest&) { return ProbeReply{term()}; }
+  MessageBody reply_to(const RpcRequest&) { return RpcReply{service()}; }
   template <class Reply>
   MessageBody reply_to(const Reply&) {
     in_.fail("requestId", "does not belong to a request");
@@ -131,6 +139,34 @@ class BodyReader {
 
  private:
   Term term() { return {in_.u64("term")}; }
+
+  RpcService service() {
+    const std::string_view name = in_.string("service");
+    if (name != "node" && name != "host") in_.fail("service", "is unknown");
+    return name == "host" ? RpcService::host : RpcService::node;
+  }
+
+  static Announcement announcement(Fields in) {
+    const auto version = [&in](std::string_view name) {
+      const std::uint64_t number = in.u64(name);
+      if (number > std::numeric_limits<std::uint32_t>::max()) in.fail(name, "is too large");
+      return static_cast<std::uint32_t>(number);
+    };
+    const auto duration = [&in](std::string_view name) { return Duration(static_cast<Duration::rep>(in.u64(name))); };
+    return {{{version("newestClusterVersion"), version("stateMachineVersion")}, version("allowedClusterVersion")},
+            impairment(in),
+            {in.boolean("applying"), in.boolean("stopping"), in.boolean("loading")},
+            {duration("electionTimeoutNs"), duration("heartbeatIntervalNs"), in.boolean("maySleep")}};
+  }
+
+  static Impairment impairment(Fields& in) {
+    const std::string_view name = in.string("impairment");
+    for (int each = 0; each <= std::to_underlying(Impairment::stalled_replication); ++each) {
+      if (name == to_string(static_cast<Impairment>(each))) return static_cast<Impairment>(each);
+    }
+    in.fail("impairment", "is unknown");
+    return Impairment::none;
+  }
 
   std::vector<NodeCard> introductions() {
     const json::Array& elements = in_.array("introduces");
@@ -231,6 +267,8 @@ Read read_request(std::string_view path, std::string_view body) {
     if (path == "/raft/requestvote") return reader.vote();
     if (path == "/raft/installsnapshot") return reader.install_snapshot();
     if (path == "/raft/readindex") return reader.read_index();
+    if (path == "/raft/probe") return ProbeRequest{};
+    if (path == "/raft/rpc") return reader.rpc();
     return reader.timeout_now();
   });
 }

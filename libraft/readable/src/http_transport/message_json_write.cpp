@@ -1,4 +1,5 @@
 #include "codec/old_versions.hpp"
+#include "codec/previous_wire.hpp"
 #include "http_transport/message_json.hpp"
 #include "http_transport/wire_names.hpp"
 #include "json/base64.hpp"
@@ -6,8 +7,10 @@
 #include "schema/entry_json.hpp"
 
 #include <libraft/http/json.hpp>
+#include <libraft/status.hpp>
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <vector>
 
@@ -41,6 +44,7 @@ class BodyWriter {
     out_.member("matchIndex", body.match.value).member("rejectedIndex", body.rejected.value);
     out_.member("hintIndex", body.hint.index.value).member("hintTerm", body.hint.term.value);
     out_.member("readSequence", body.read_sequence);
+    if (body.announcement) write_announcement(*body.announcement);
   }
   void operator()(const InstallSnapshot& body) {
     term(body.term).member("leaderId", wire_name(names_, wire_.message.route.from));
@@ -64,6 +68,10 @@ class BodyWriter {
     term(body.term).member("number", to_hex(body.number)).member("confirmed", body.confirmed);
     out_.member("index", body.index.value);
   }
+  void operator()(const ProbeRequest&) {}
+  void operator()(const ProbeReply& body) { term(body.term); }
+  void operator()(const RpcRequest& body) { write_service(body.service); }
+  void operator()(const RpcReply& body) { write_service(body.service); }
 
  private:
   Writer& term(Term term) { return out_.member("term", term.value); }
@@ -78,6 +86,22 @@ class BodyWriter {
   void write_vote_reply(const Reply& body, bool is_pre_vote) {
     term(body.term).member("voteGranted", body.granted).member("removed", body.removed);
     out_.member("preVote", is_pre_vote);
+  }
+
+  void write_announcement(const Announcement& announcement) {
+    const auto& [versions, impairment, readiness, timers] = announcement;
+    out_.key("announcement").begin_object().member("newestClusterVersion", std::uint64_t{versions.newest.cluster});
+    out_.member("allowedClusterVersion", std::uint64_t{versions.allowed});
+    out_.member("stateMachineVersion", std::uint64_t{versions.newest.state_machine});
+    out_.member("impairment", to_string(impairment)).member("applying", readiness.is_applying);
+    out_.member("stopping", readiness.is_stopping).member("loading", readiness.is_loading);
+    out_.member("electionTimeoutNs", static_cast<std::uint64_t>(timers.election_timeout.count()));
+    out_.member("heartbeatIntervalNs", static_cast<std::uint64_t>(timers.heartbeat_interval.count()));
+    out_.member("maySleep", timers.may_quiesce).end_object();
+  }
+
+  void write_service(RpcService service) {
+    out_.member("service", std::string_view(service == RpcService::host ? "host" : "node"));
   }
 
   void write_entry(const Entry& entry) {
@@ -98,21 +122,12 @@ class BodyWriter {
 }  // namespace
 
 std::string_view path_of(const MessageBody& request) {
-  struct PathOf {
-    std::string_view operator()(const PreVote&) const { return "/raft/requestvote"; }
-    std::string_view operator()(const RequestVote&) const { return "/raft/requestvote"; }
-    std::string_view operator()(const AppendEntries&) const { return "/raft/appendentries"; }
-    std::string_view operator()(const InstallSnapshot&) const { return "/raft/installsnapshot"; }
-    std::string_view operator()(const TimeoutNow&) const { return "/raft/timeoutnow"; }
-    std::string_view operator()(const ReadIndex&) const { return "/raft/readindex"; }
-    std::string_view operator()(const PreVoteReply&) const { return {}; }
-    std::string_view operator()(const RequestVoteReply&) const { return {}; }
-    std::string_view operator()(const AppendEntriesReply&) const { return {}; }
-    std::string_view operator()(const InstallSnapshotReply&) const { return {}; }
-    std::string_view operator()(const TimeoutNowReply&) const { return {}; }
-    std::string_view operator()(const ReadIndexReply&) const { return {}; }
-  };
-  return std::visit(PathOf{}, request);
+  // One for each pair of a request and its reply in MessageBody.
+  constexpr auto kPaths = std::to_array<std::string_view>(
+      {"/raft/requestvote", "/raft/requestvote", "/raft/appendentries", "/raft/installsnapshot", "/raft/timeoutnow",
+       "/raft/readindex", "/raft/probe", "/raft/rpc"});
+  static_assert(2 * kPaths.size() == std::variant_size_v<MessageBody>);
+  return is_request(request) ? kPaths.at(request.index() / 2) : std::string_view();
 }
 
 namespace {
@@ -120,7 +135,9 @@ namespace {
 /// Returns the oldest version that can express the message.
 std::uint64_t version_of(const Message& message) {
   std::uint32_t version = message.note.empty() ? kUnsetClusterVersion : codec::kNotesVersion;
-  if (const auto* chunk = std::get_if<InstallSnapshot>(&message.body)) {
+  if (codec::is_too_new_for_previous_wire(message.body)) {
+    version = codec::kPlainMessagesVersion;
+  } else if (const auto* chunk = std::get_if<InstallSnapshot>(&message.body)) {
     version = std::max(version, chunk->meta.configuration.value.versions.cluster);
   } else if (const auto* append = std::get_if<AppendEntries>(&message.body)) {
     for (const Entry& entry : append->entries) version = std::max(version, readable::version_of(entry));

@@ -1,5 +1,7 @@
 #include "http_transport/peer_queue.hpp"
 
+#include "codec/previous_wire.hpp"
+
 #include <utility>
 
 namespace libraft::http {
@@ -23,7 +25,8 @@ bool is_replaceable(const Message& message) {
 }  // namespace
 
 Lane lane_of(const Message& request) {
-  if (std::holds_alternative<ReadIndex>(request.body)) return request.note.empty() ? Lane::reads : Lane::notes;
+  if (codec::rpc_service_of(request)) return Lane::notes;
+  if (std::holds_alternative<ReadIndex>(request.body)) return Lane::reads;
   if (std::holds_alternative<InstallSnapshot>(request.body) || request.follows_entries) return Lane::bulk;
   const auto* append = std::get_if<AppendEntries>(&request.body);
   if (append != nullptr && !append->entries.empty()) return Lane::bulk;

@@ -95,8 +95,9 @@ class PeerSender::Worker {
     if (!reached || answer.status != 200) {
       // An error does not make the peer reachable, because nodes that start or stop also answer with errors.
       if (!reached) owner_.experience(false);
-      // A leader that steps down never replies to a ReadIndex, so this is no problem to log.
-      if (reached && !std::holds_alternative<ReadIndex>(request.body))
+      // A leader that steps down never replies to a ReadIndex, and a node may drop an RPC. So these are no problem to
+      // log.
+      if (reached && lane_ != Lane::reads && lane_ != Lane::notes)
         owner_.host_.not_answered(owner_.peer_, answer.status, answer.body);
       return false;
     }

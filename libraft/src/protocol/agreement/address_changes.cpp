@@ -33,7 +33,6 @@ void judge(const Context& context, const ChangeWanted& change, std::error_code e
 }  // namespace
 
 void Addresses::on_rpc(const Context& context, const rpc::Rpc& rpc) {
-  if (std::holds_alternative<rpc::ProbeReply>(rpc.body)) return on_probed(context, rpc.route.from);
   if (std::holds_alternative<rpc::AddressesWanted>(rpc.body))
     return context.reply(rpc.route, rpc::AddressesInUse{listed()});
   const auto* const answer = std::get_if<rpc::AddressesInUse>(&rpc.body);
@@ -51,7 +50,7 @@ void Addresses::on_time(const Context& context) {
     trial_.probe_at = context.now + context.options.core.heartbeat_interval;
     // Only an answer to a probe proves the address. Other replies may belong to earlier requests.
     for (const Peer& peer : trial_.unproven) {
-      if (peer.id != self_) context.out.send(rpc::request_to(peer.id, {}, rpc::Probe{}));
+      if (peer.id != self_) context.out.probe(peer.id);
     }
   }
   advance_poll(context);

@@ -1,6 +1,6 @@
 #include "protocol/recovery/repair.hpp"
 
-#include "core/announcement.hpp"
+#include "codec/previous_wire.hpp"
 #include "core/members.hpp"
 #include "core/strangers.hpp"
 #include "protocol/handshake.hpp"
@@ -64,20 +64,22 @@ void Repair::rebuild(const Context& context, LogLoss loss) {
 
 // Messages.
 
-void Repair::on_message(const Context& context, const Message& message) {
+void Repair::on_message(const Context& context, Message message) {
+  codec::from_wire(message);
   const auto* const append = std::get_if<AppendEntries>(&message.body);
   if (append != nullptr && !core::is_of_other_cluster(message.route, self_.metadata.founder)) {
     on_leader(context, message.route, *append);
   }
-  for (const rpc::Rpc& rpc : codec::unpack(message).rpcs) on_rpc(context, rpc);
+  if (!message.note.empty()) on_rpc(context, codec::unpack(message).rpc);
+  // The founder in the route of this reply tells an empty node that the cluster exists.
+  if (std::holds_alternative<ProbeRequest>(message.body)) {
+    const ProbeReply answer{plan_.stored().hard_state.term};
+    context.actions.emplace_back(Message{rpc::route_back(message.route, self_.metadata.founder), answer});
+  }
 }
 
 void Repair::on_rpc(const Context& context, const rpc::Rpc& rpc) {
   const Routing& route = rpc.route;
-  // The founder in the route of this reply tells an empty node that the cluster exists.
-  if (std::holds_alternative<rpc::Probe>(rpc.body)) {
-    return reply(context, route, rpc::ProbeReply{plan_.stored().hard_state.term});
-  }
   if (const auto* handshake = std::get_if<rpc::Handshake>(&rpc.body)) {
     if (core::is_member(sources(context.options), route.from)) starts_[route.from] = handshake->starts;
     if (!rpc.is_request) return;
@@ -137,9 +139,8 @@ void Repair::on_leader(const Context& context, const Routing& route, const Appen
   if (is_busy_ || transfer_) return;
   // A leader of an older term proves nothing. Only an answer makes way for one that does (§3.3).
   if (const Term term = plan_.stored().hard_state.term; request.term < term) {
-    AppendEntriesReply refusal{term, false, {}, request.previous.index, {}, 0};
-    core::announce(self_.versions, refusal);
-    context.actions.emplace_back(Message{rpc::reply_to(route, self_.metadata.founder, {}).route, refusal});
+    const AppendEntriesReply refusal{term, false, {}, request.previous.index, {}, 0, Announcement{self_.versions}};
+    context.actions.emplace_back(Message{rpc::route_back(route, self_.metadata.founder), refusal});
     return;
   }
   if (can_ask() && core::is_member(peers(context.options), route.from)) return;

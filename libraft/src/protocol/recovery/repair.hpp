@@ -65,7 +65,7 @@ class Repair {
 
   /// `can_save_state` says that SaveState would cover the applied entries.
   void start(const Context& context, bool can_save_state);
-  void on_message(const Context& context, const Message& message);
+  void on_message(const Context& context, Message message);
   void on_time(const Context& context);
   [[nodiscard]] TimePoint next_deadline() const { return next_round_at_; }
   void on_state_saved(const Context& context, const SnapshotMeta& meta);

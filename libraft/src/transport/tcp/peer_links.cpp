@@ -1,5 +1,7 @@
 #include "transport/tcp/peer_links.hpp"
 
+#include "codec/previous_wire.hpp"
+
 #include <fmt/format.h>
 
 #include <utility>
@@ -10,8 +12,9 @@ namespace {
 bool is_large(const Message& message) {
   if (message.follows_entries) return true;
   const MessageBody& body = message.body;
-  // The reply returns on the same connection, and the answer to a note of its own may be large.
-  if (has_large_note(message) || (!message.note.empty() && std::holds_alternative<ReadIndex>(body))) return true;
+  // The reply returns on the same connection, and the answer to an RPC may be large.
+  if (has_large_note(message) || (!message.note.empty() && is_request(body) && codec::rpc_service_of(message)))
+    return true;
   const auto* append = std::get_if<AppendEntries>(&body);
   return append == nullptr ? std::holds_alternative<InstallSnapshot>(body) : !append->entries.empty();
 }

@@ -1,5 +1,6 @@
 #include "transport/tcp/port.hpp"
 
+#include "codec/previous_wire.hpp"
 #include "platform/sockets.hpp"
 
 #include <libraft/error.hpp>
@@ -20,8 +21,8 @@ constexpr const char* kNoRoom = "`incoming_connections_max` connections are in u
 
 /// Returns true if the message takes the connection of its request, as long as that is open.
 bool follows_request(const Message& message, Connection* own) {
-  // Only a ReadIndex with a note avoids the connection of the heartbeats for the sake of its reply.
-  const bool would_delay = has_large_note(message) && !std::holds_alternative<ReadIndexReply>(message.body);
+  // Only an RpcRequest avoids the connection of the heartbeats for the sake of its reply.
+  const bool would_delay = has_large_note(message) && !codec::rpc_service_of(message);
   if (would_delay && own != nullptr && own->is_open()) return false;
   return !is_request(message.body);
 }
