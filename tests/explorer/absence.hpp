@@ -5,6 +5,7 @@
 #pragma once
 
 #include "codec/rpc_codec.hpp"
+#include "core/input.hpp"
 
 #include <algorithm>
 #include <array>
@@ -26,17 +27,15 @@ struct Absence {
 
   /// `lost` is the last entry before the torn write.
   void on_message(const Message& message, LogId lost) {
-    const codec::Unpacked unpacked = codec::unpack(message);
-    if (unpacked.is_for_core) {
+    if (!core::is_rpc(message.body)) {
       for (int& ticks : away) ticks = std::min(ticks + std::max(silence, 0), kPatienceTicks);
       silence = 0;
     }
     LogId shown;
     if (const auto* request = std::get_if<PreVote>(&message.body)) shown = request->last;
     if (const auto* request = std::get_if<RequestVote>(&message.body)) shown = request->last;
-    for (const rpc::Rpc& rpc : unpacked.rpcs) {
-      if (const auto* wanted = std::get_if<rpc::EntriesWanted>(&rpc.body)) shown = wanted->anchor;
-    }
+    const rpc::Body note = codec::unpack(message).rpc.body;
+    if (const auto* wanted = std::get_if<rpc::EntriesWanted>(&note)) shown = wanted->anchor;
     if (shown >= lost) away.at(message.route.from.value - 1) = 0;
   }
 

@@ -82,8 +82,9 @@ MessageKey Catalogue::add(Message message) {
         static_cast<std::uint8_t>(std::max(route.from.value, shape_.has_twin ? route.from_incarnation.value : 0));
     known.to = static_cast<std::uint8_t>(std::max(route.to.value, shape_.has_twin ? route.to_incarnation.value : 0));
     known.reaches_twin = shape_.has_twin && route.to == NodeId{1} && route.to_incarnation == Incarnation{};
-    known.asks_for_vote =
-        std::holds_alternative<PreVote>(message.body) || std::holds_alternative<RequestVote>(message.body);
+    known.asks_for_vote = std::holds_alternative<PreVote>(message.body) ||
+                          std::holds_alternative<RequestVote>(message.body) ||
+                          std::holds_alternative<ProbeRequest>(message.body);
     known.message = std::move(message);
     messages_.push_back(std::move(known));
   }

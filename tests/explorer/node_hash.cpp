@@ -107,6 +107,11 @@ struct AddBody {
   void operator()(const AppendEntriesReply& body) const {
     hash.add(body.accepted).add(body.match.value).add(body.rejected.value).add(body.read_sequence);
     add(hash, body.hint);
+    const auto [versions, impairment, readiness, timers] = body.announcement.value_or(Announcement{});
+    hash.add(std::uint64_t{versions.newest.cluster})
+        .add(std::uint64_t{versions.allowed})
+        .add(static_cast<std::uint64_t>(impairment));
+    hash.add(readiness.is_applying).add(readiness.is_stopping).add(readiness.is_loading).add(timers.may_quiesce);
   }
   void operator()(const InstallSnapshot& body) const {
     add(hash, body.meta.last);
@@ -120,6 +125,7 @@ struct AddBody {
   void operator()(const TimeoutNowReply&) const {}
   void operator()(const ReadIndex& body) const { hash.add(body.number); }
   void operator()(const ReadIndexReply& body) const { hash.add(body.number).add(body.confirmed).add(body.index.value); }
+  void operator()(const detail::OneOf<ProbeRequest, ProbeReply, RpcRequest, RpcReply> auto&) const {}
 };
 
 }  // namespace

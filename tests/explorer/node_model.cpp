@@ -95,7 +95,7 @@ Outcome NodeModel::happen(Happening what, std::uint32_t argument, const Message*
   Outcome outcome;
   try {
     dispatch(what, argument, message, outcome);
-    if (shape_.quiesces) step(core::Notice{core::RoundEnded{}}, outcome);
+    if (shape_.quiesces) step(RoundEnded{}, outcome);
     if (!suspects_loss()) absence_ = {};
     check_core(outcome);
   } catch (const InvariantViolation& violation) {

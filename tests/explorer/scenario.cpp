@@ -62,6 +62,10 @@ struct DescribeBody {
   std::string operator()(const TimeoutNowReply&) const { return "TimeoutNowReply"; }
   std::string operator()(const ReadIndex&) const { return "ReadIndex"; }
   std::string operator()(const ReadIndexReply& body) const { return "ReadIndexReply " + text(body.index.value); }
+  std::string operator()(const ProbeRequest&) const { return "ProbeRequest"; }
+  std::string operator()(const ProbeReply&) const { return "ProbeReply"; }
+  std::string operator()(const RpcRequest&) const { return "RpcRequest"; }
+  std::string operator()(const RpcReply&) const { return "RpcReply"; }
 };
 
 std::string text(const rpc::Rpc& rpc) {
@@ -147,9 +151,8 @@ std::string text(const NodeView& node) {
 
 std::string describe(const Message& message) {
   const std::uint64_t from = std::max(message.route.from.value, message.route.from_incarnation.value);
-  const codec::Unpacked unpacked = codec::unpack(message);
-  return (unpacked.is_for_core ? std::visit(DescribeBody{}, message.body) : text(unpacked.rpcs.front())) + " (" +
-         text(from) + "->" + text(message.route.to.value) + " term " + text(term_of(message.body).value) + ")";
+  return (core::is_rpc(message.body) ? text(codec::unpack(message).rpc) : std::visit(DescribeBody{}, message.body)) +
+         " (" + text(from) + "->" + text(message.route.to.value) + " term " + text(term_of(message.body).value) + ")";
 }
 
 std::string scenario(const Catalogue& catalogue, const Violation& violation) {

@@ -163,9 +163,8 @@ TEST_CASE("in a ring each node reaches only its neighbours") {
   std::optional<Message> relayed;  // a watcher gets it directly after its carrier
   for (const auto& [time, message] : cluster.recorder.delivered) {
     if (std::exchange(relayed, std::nullopt) == message) continue;
-    for (const rpc::Rpc& each : codec::unpack(message).rpcs) {
-      if (const auto* const carried = std::get_if<rpc::Relayed>(&each.body)) relayed = carried->message;
-    }
+    const rpc::Body note = codec::unpack(message).rpc.body;
+    if (const auto* const carried = std::get_if<rpc::Relayed>(&note)) relayed = carried->message;
     const std::uint64_t distance = (message.route.to.value + 5 - message.route.from.value) % 5;
     REQUIRE((distance == 1 || distance == 4));
   }

@@ -142,7 +142,7 @@ void BoundsCheck::judge_relayed(NodeId node, const core::State& state) {
   const base::CoreSettings& options = state.options;
   const std::size_t bytes_max = options.append_bytes_max * 5 / 4 + entry_bytes_max(options);
   const std::map<NodeId, LogIndex> before = std::exchange(relayed_[node], {});
-  for (const core::Detour& detour : state.detours) {
+  for (const Detour& detour : state.detours) {
     const core::Progress* const progress = leader->followers.find(detour.peer);
     if (progress == nullptr || progress->window() == nullptr) continue;
     relayed_[node][detour.peer] = progress->next();
@@ -292,7 +292,7 @@ void BoundsCheck::on_sent(const Message& message) {
   if (found == options_.end()) return;
   const base::CoreSettings& options = found->second;
   const auto* asked = std::get_if<PreVote>(&message.body);
-  // A PreVote of term zero asks for no vote, only whether a cluster exists.
+  // Below cluster version 10, a probe travels as a PreVote of term zero.
   if (asked != nullptr && asked->term != Term{}) judge_pre_vote(from, asked->term, options);
   if (const auto* append = std::get_if<AppendEntries>(&message.body)) {
     std::size_t bytes = 0;

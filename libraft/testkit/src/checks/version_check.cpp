@@ -156,7 +156,7 @@ void VersionCheck::on_sent(const Message& message) {
   }
   if (ledger_.may_meet_strangers || allowed_ == kNewestClusterVersion) return;
   std::string encoding;
-  encode(message, encoding);
+  encode(Message{message.route, message.body}, encoding);  // a note would hide the version of the body
   judge_bytes(from, encoding, "a message is sent");
   if (const auto* append = std::get_if<AppendEntries>(&message.body)) {
     for (const Entry& entry : append->entries) {

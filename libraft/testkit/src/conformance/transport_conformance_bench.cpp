@@ -87,7 +87,8 @@ Life& Bench::start(int number, ClusterId cluster) {
   const Identity self{cluster, {}, id, {next_incarnation_++}};
   auto& life = lives_.at(index_of(number));
   life = std::make_unique<Life>(self, setup_.endpoint(id, setup_.members), bell_);
-  expect(life->transport->newest_cluster_version() >= kOldestClusterVersion,
+  version_ = life->transport->newest_cluster_version();
+  expect(version_ >= kOldestClusterVersion,
          "newest_cluster_version() is below kOldestClusterVersion, so no node starts with this transport");
   const std::error_code error = life->transport->start(self, life->sink);
   life->is_running = expect(!error, "start failed: " + error.message());
@@ -124,19 +125,19 @@ Message Bench::request(int from, int to, MessageBody body, Bytes note) {
   route.from_incarnation = life(from).identity.incarnation;
   const auto& receiver = lives_.at(index_of(to));
   if (receiver) route.to_incarnation = receiver->identity.incarnation;
-  route.founder = {kFirstNumber};
+  route.founder = {term_of(body) == Term{} ? next_number_ - 1 : kFirstNumber};
   Message message{route, std::move(body), std::move(note)};
-  requests_.insert_or_assign(number_of(message.body), message);
+  requests_.insert_or_assign(number_of(message), message);
   return message;
 }
 
 Message Bench::forbidden(Message message) {
-  forbidden_.insert(number_of(message.body));
+  forbidden_.insert(number_of(message));
   return message;
 }
 
 void Bench::allow(const Message& message) {
-  forbidden_.erase(number_of(message.body));
+  forbidden_.erase(number_of(message));
 }
 
 void Bench::send(int from, std::vector<Message> messages) {
@@ -145,7 +146,7 @@ void Bench::send(int from, std::vector<Message> messages) {
 
 void Bench::answer_open(int number) {
   std::vector<Message> replies;
-  for (const Message& message : std::exchange(life(number).open, {})) replies.push_back(make_reply(message));
+  for (const Message& message : std::exchange(life(number).open, {})) replies.push_back(make_reply(message, version_));
   std::reverse(replies.begin(), replies.end());
   send(number, std::move(replies));
 }
@@ -198,7 +199,7 @@ void Bench::run_nodes() {
 
 void Bench::take_in(Life& life, const Message& message) {
   check_arrival(life, message);
-  const std::uint64_t number = number_of(message.body);
+  const std::uint64_t number = number_of(message);
   if (!is_request(message.body)) {
     life.replies_seen.insert(number);
     return;
@@ -208,18 +209,18 @@ void Bench::take_in(Life& life, const Message& message) {
     life.open.push_back(message);
     return;
   }
-  std::vector<Message> replies{make_reply(message)};
+  std::vector<Message> replies{make_reply(message, version_)};
   life.transport->send(replies);
 }
 
 /// Complains if the message was altered or delivered to the wrong node.
 void Bench::check_arrival(const Life& life, const Message& message) {
-  const std::uint64_t number = number_of(message.body);
+  const std::uint64_t number = number_of(message);
   expect(message.route.to == life.identity.node, "a message was delivered to a node other than route.to");
   expect(!forbidden_.contains(number), "a message for another cluster or receiver was delivered");
   const auto sent = requests_.find(number);
   if (!expect(sent != requests_.end(), "a message arrived that nobody sent, or its term was altered")) return;
-  Message original = is_request(message.body) ? sent->second : make_reply(sent->second);
+  Message original = is_request(message.body) ? sent->second : make_reply(sent->second, version_);
   original.route.exchange = message.route.exchange;  // set by the receiving transport
   expect(message.body == original.body, "the body of a message was altered");
   expect(message.note == original.note, "the note of a message was altered");

@@ -92,7 +92,9 @@ class Bench {
   [[nodiscard]] std::vector<Peer> peers_of(int number) const;
   [[nodiscard]] const TransportConformanceSetup& setup() const { return setup_; }
 
-  /// Returns an unused number for a request.
+  /// Returns the cluster version that the transports declare.
+  [[nodiscard]] std::uint32_t version() const { return version_; }
+  /// Returns an unused number for a request. A request without a term gets the last one.
   [[nodiscard]] std::uint64_t next_number() { return next_number_++; }
   /// Makes a request that the transport may deliver. It may also deliver the reply.
   [[nodiscard]] Message request(int from, int to, MessageBody body, Bytes note = {});
@@ -132,6 +134,7 @@ class Bench {
   std::map<std::uint64_t, Message> requests_;
   std::set<std::uint64_t> forbidden_;
   std::uint64_t next_number_ = kFirstNumber;
+  std::uint32_t version_ = kOldestClusterVersion;
   std::uint64_t next_incarnation_ = 0xf000'0000'0000'0001;
   std::string complaint_;
 };

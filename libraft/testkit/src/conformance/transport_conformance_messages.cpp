@@ -1,6 +1,9 @@
 #include "conformance/transport_conformance_messages.hpp"
 
+#include "codec/previous_wire.hpp"
+
 #include <libraft/codec.hpp>
+#include <libraft/detail/one_of.hpp>
 
 #include <utility>
 #include <vector>
@@ -53,9 +56,13 @@ struct ReplyMaker {
   }
   MessageBody operator()(const RequestVote&) const { return RequestVoteReply{{number}, is_even, !is_even}; }
   MessageBody operator()(const AppendEntries& request) const {
-    if (is_even) return AppendEntriesReply{{number}, true, {number + 4}, {}, {}, request.read_sequence};
+    const Announcement announcement{{{11, 0xfedcba98}, 12},
+                                    is_even ? Impairment::no_space : Impairment::stalled_disk,
+                                    {is_even, !is_even, true},
+                                    {Duration(kFirstNumber), Duration(1'234'567), !is_even}};
+    if (is_even) return AppendEntriesReply{{number}, true, {number + 4}, {}, {}, request.read_sequence, announcement};
     return AppendEntriesReply{
-        {number}, false, {}, request.previous.index, {{number - 3}, {number - 4}}, request.read_sequence};
+        {number}, false, {}, request.previous.index, {{number - 3}, {number - 4}}, request.read_sequence, announcement};
   }
   MessageBody operator()(const InstallSnapshot& request) const {
     return InstallSnapshotReply{{number}, request.meta.last, is_even, kTopBit + number};
@@ -64,13 +71,13 @@ struct ReplyMaker {
   MessageBody operator()(const ReadIndex& request) const {
     return ReadIndexReply{request.term, request.number, is_even, {number + 4}};
   }
+  MessageBody operator()(const ProbeRequest&) const { return ProbeReply{{number}}; }
+  MessageBody operator()(const RpcRequest& request) const { return RpcReply{request.service}; }
   // Never called, because the suite answers requests only.
-  MessageBody operator()(const PreVoteReply& reply) const { return reply; }
-  MessageBody operator()(const RequestVoteReply& reply) const { return reply; }
-  MessageBody operator()(const AppendEntriesReply& reply) const { return reply; }
-  MessageBody operator()(const InstallSnapshotReply& reply) const { return reply; }
-  MessageBody operator()(const TimeoutNowReply& reply) const { return reply; }
-  MessageBody operator()(const ReadIndexReply& reply) const { return reply; }
+  MessageBody operator()(const detail::OneOf<PreVoteReply, RequestVoteReply, AppendEntriesReply, InstallSnapshotReply,
+                                             TimeoutNowReply, ReadIndexReply, ProbeReply, RpcReply> auto& reply) const {
+    return reply;
+  }
 };
 
 }  // namespace
@@ -104,20 +111,22 @@ MessageBody make_chunk(std::uint64_t number, Bytes data) {
   return InstallSnapshot{{number}, std::move(meta), 0, std::move(data)};
 }
 
-std::uint64_t number_of(const MessageBody& body) {
-  if (term_of(body) != Term{}) return term_of(body).value;
-  if (const auto* probe = std::get_if<PreVote>(&body)) return probe->last.index.value;
-  if (const auto* question = std::get_if<ReadIndex>(&body)) return question->number;
-  const auto* answer = std::get_if<ReadIndexReply>(&body);
-  return answer == nullptr ? 0 : answer->number;
+std::uint64_t number_of(const Message& message) {
+  const Term term = term_of(message.body);
+  return term != Term{} ? term.value : message.route.founder.value;
 }
 
-Message make_reply(const Message& request) {
+Message make_reply(const Message& request, std::uint32_t version) {
   Routing route = request.route;
   std::swap(route.from, route.to);
   std::swap(route.from_incarnation, route.to_incarnation);
   if (request.note.empty() && term_of(request.body) != Term{}) route.founder = {};
-  return {route, std::visit(ReplyMaker{number_of(request.body)}, request.body), request.note};
+  const std::uint64_t number = number_of(request);
+  Message reply{route, std::visit(ReplyMaker{number}, request.body), request.note};
+  // A transport of a newer version carries the replies of the oldest one too.
+  if (std::holds_alternative<AppendEntriesReply>(reply.body))
+    codec::to_wire(number % 3 == 0 ? kOldestClusterVersion : version, reply);
+  return reply;
 }
 
 std::string every_byte() {

@@ -1,5 +1,5 @@
 // The messages that the conformance suite for transports sends. Each request has a unique number, which is the term of
-// the request and of its reply. The suite recognises both by it. A message of term zero has it in another field.
+// the request and of its reply. The suite recognises both by it. A message without a term has it as its `founder`.
 #pragma once
 
 #include <libraft/message.hpp>
@@ -25,10 +25,10 @@ inline constexpr RequestKind kAllRequestKinds[] = {RequestKind::pre_vote,       
 /// Makes a chunk of a snapshot.
 [[nodiscard]] MessageBody make_chunk(std::uint64_t number, Bytes data);
 /// Returns the number of a request, or of the request that a reply answers.
-[[nodiscard]] std::uint64_t number_of(const MessageBody& body);
+[[nodiscard]] std::uint64_t number_of(const Message& message);
 /// Makes the reply to a request. The number of the request determines its fields. If the request has a note or
 /// term zero, the reply has its note and its founder.
-[[nodiscard]] Message make_reply(const Message& request);
+[[nodiscard]] Message make_reply(const Message& request, std::uint32_t version = kOldestClusterVersion);
 
 /// Returns all 256 values of a byte.
 [[nodiscard]] std::string every_byte();

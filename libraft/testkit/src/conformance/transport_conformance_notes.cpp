@@ -1,4 +1,5 @@
-// The rules of transports for notes, requests of term zero, and changing incarnations.
+// The rules of transports for notes, probes, and changing incarnations.
+#include "codec/previous_wire.hpp"
 #include "conformance/transport_conformance_bench.hpp"
 #include "conformance/transport_conformance_messages.hpp"
 
@@ -10,9 +11,15 @@
 namespace libraft::testkit {
 namespace {
 
-/// The carrier of a note of its own.
-MessageBody note_carrier(std::uint64_t number) {
-  return ReadIndex{{}, number};
+/// Makes requests of this kind, as a node sends them in a cluster of that version.
+Bench::MakeBody in_wire(std::uint32_t version, const MessageBody& body) {
+  Message message{{}, body};
+  codec::to_wire(version, message);
+  return [sent = message.body](std::uint64_t /*number*/) { return sent; };
+}
+
+Bench::MakeBody note_carrier(const Bench& bench) {
+  return in_wire(bench.version(), RpcRequest{});
 }
 
 void notes_arrive_on_every_kind(Bench& bench) {
@@ -23,24 +30,28 @@ void notes_arrive_on_every_kind(Bench& bench) {
       const auto make = [kind](std::uint64_t number) { return make_request(kind, number); };
       bench.exchange(1, 2, make, fitting);
     }
-    bench.exchange(1, 2, note_carrier, fitting);
+    for (const std::uint32_t version : {kOldestClusterVersion, bench.version()}) {
+      for (const RpcService service : {RpcService::node, RpcService::host})
+        bench.exchange(1, 2, in_wire(version, RpcRequest{service}), fitting);
+    }
   }
 }
 
 void the_largest_note_arrives(Bench& bench) {
   bench.start_all();
-  bench.exchange(1, 2, note_carrier, Bytes(noise(bench.life(1).transport->limits().message_bytes_max)));
+  bench.exchange(1, 2, note_carrier(bench), Bytes(noise(bench.life(1).transport->limits().message_bytes_max)));
 }
 
-void a_pre_vote_of_term_zero_is_answered(Bench& bench) {
+void a_probe_is_answered(Bench& bench) {
   bench.start_all();
-  bench.exchange(1, 2, [](std::uint64_t number) { return PreVote{{}, {{number}, {}}}; });
+  for (const std::uint32_t version : {kOldestClusterVersion, bench.version()})
+    bench.exchange(1, 2, in_wire(version, ProbeRequest{}));
 }
 
 void a_note_of_a_stranger_is_answered(Bench& bench) {
   bench.start_all();
   bench.life(1).transport->set_peers({});
-  bench.exchange(3, 1, note_carrier, Bytes("from a stranger"));
+  bench.exchange(3, 1, note_carrier(bench), Bytes("from a stranger"));
 }
 
 /// Sends several auxiliary RPCs in one call, and returns their numbers.
@@ -49,7 +60,7 @@ std::vector<std::uint64_t> send_notes(Bench& bench) {
   std::vector<Message> messages;
   for (std::uint64_t& number : numbers) {
     number = bench.next_number();
-    messages.push_back(bench.request(1, 2, note_carrier(number), Bytes(std::to_string(number))));
+    messages.push_back(bench.request(1, 2, note_carrier(bench)(number), Bytes(std::to_string(number))));
   }
   bench.send(1, std::move(messages));
   return numbers;
@@ -57,7 +68,7 @@ std::vector<std::uint64_t> send_notes(Bench& bench) {
 
 void no_note_replaces_another(Bench& bench) {
   bench.start_all();
-  bench.exchange(1, 2, note_carrier, Bytes("first"));
+  bench.exchange(1, 2, note_carrier(bench), Bytes("first"));
   // A transport may lose a few. One that keeps only the newest waiting note loses most.
   for (int attempt = 0; attempt < Bench::kAttempts; ++attempt) {
     const std::vector<std::uint64_t> numbers = send_notes(bench);
@@ -100,7 +111,7 @@ constexpr std::array kNoteRules{
     TransportRule{"requests and replies of every kind keep their `note`, and replies their `founder`",
                   notes_arrive_on_every_kind},
     TransportRule{"an auxiliary RPC of message_bytes_max arrives, and so does its answer", the_largest_note_arrives},
-    TransportRule{"a PreVote of term zero is delivered, and its reply returns", a_pre_vote_of_term_zero_is_answered},
+    TransportRule{"a probe is delivered, and its reply returns", a_probe_is_answered},
     TransportRule{"an auxiliary RPC from a node that is not a peer is answered", a_note_of_a_stranger_is_answered},
     TransportRule{"several auxiliary RPCs may be in flight, and none replaces another", no_note_replaces_another},
     TransportRule{"votes and heartbeats pass auxiliary RPCs that wait for their answer", open_notes_hold_up_no_vote},

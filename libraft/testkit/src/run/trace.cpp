@@ -77,6 +77,10 @@ struct MessageText {
     return fmt::format("ReadIndexReply term {} number {:016x}: {}", body.term.value, body.number,
                        body.confirmed ? fmt::format("index {}", body.index.value) : "refused");
   }
+  std::string operator()(const ProbeRequest&) const { return "ProbeRequest"; }
+  std::string operator()(const ProbeReply& body) const { return fmt::format("ProbeReply term {}", body.term.value); }
+  std::string operator()(const RpcRequest&) const { return "RpcRequest"; }
+  std::string operator()(const RpcReply&) const { return "RpcReply"; }
 };
 
 std::string batch_text(const WriteBatch& batch) {

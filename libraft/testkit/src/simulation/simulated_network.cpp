@@ -1,6 +1,7 @@
 #include "simulation/simulated_network.hpp"
 
 #include "base/digest.hpp"
+#include "codec/previous_wire.hpp"
 #include "codec/rpc_codec.hpp"
 
 #include <libraft/codec.hpp>
@@ -45,7 +46,7 @@ bool is_readable_by(std::uint32_t release, const Bytes& encoding, const Message&
     return !bytes.empty() && static_cast<std::uint8_t>(bytes.view().front()) <= release;
   };
   const auto* append = std::get_if<AppendEntries>(&message.body);
-  return is_known(encoding) &&
+  return is_known(encoding) && !codec::is_too_new_for_previous_wire(message.body) &&
          (append == nullptr || std::all_of(append->entries.begin(), append->entries.end(), [&](const Entry& entry) {
             return entry.kind != EntryKind::configuration || is_known(entry.data);
           }));
@@ -54,10 +55,9 @@ bool is_readable_by(std::uint32_t release, const Bytes& encoding, const Message&
 /// Returns the message that `carrier` relays, if any.
 std::optional<Message> relayed_in(const Message& carrier) {
   if (carrier.note.empty()) return std::nullopt;
-  for (rpc::Rpc& each : codec::unpack(carrier).rpcs) {
-    if (auto* relayed = std::get_if<rpc::Relayed>(&each.body)) return std::move(relayed->message);
-  }
-  return std::nullopt;
+  codec::Unpacked unpacked = codec::unpack(carrier);
+  auto* const relayed = std::get_if<rpc::Relayed>(&unpacked.rpc.body);
+  return relayed == nullptr ? std::nullopt : std::optional(std::move(relayed->message));
 }
 
 bool is_large(const Message& message) {

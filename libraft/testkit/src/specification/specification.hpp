@@ -6,6 +6,7 @@
 // requests are refused at a limit), it accepts every allowed choice of the core.
 #pragma once
 
+#include "core/input.hpp"
 #include "node/inspection.hpp"
 #include "specification/specified_log.hpp"
 #include "specification/specified_loss.hpp"
@@ -159,6 +160,7 @@ class Specification {
   void take(const CoreStep&, const SnapshotSendFailed&) {}
   void take(const CoreStep&, const PeerChanged& change);
   void take(const CoreStep&, const StepDownRequested&);
+  void take(const CoreStep&, const core::PassiveEvent auto&) {}
   void install(const CoreStep&, const Receiving&);
 
   // Received messages: specification_received.cpp.
@@ -174,6 +176,8 @@ class Specification {
   void receive(const CoreStep&, const Routing&, const TimeoutNowReply&);
   void receive(const CoreStep&, const Routing&, const ReadIndex&);
   void receive(const CoreStep&, const Routing&, const ReadIndexReply&);
+  void receive(const CoreStep&, const Routing&,
+               const detail::OneOf<ProbeRequest, ProbeReply, RpcRequest, RpcReply> auto&) {}
   void merge(const AppendEntries&);
   Disk* know_disk(const NodeDisk& sender);
   void match(Disk&, LogIndex index);
@@ -260,6 +264,11 @@ class Specification {
   void judge_sent(const Outgoing&, const TimeoutNowReply&) {}
   void judge_sent(const Outgoing&, const ReadIndex&);
   void judge_sent(const Outgoing&, const ReadIndexReply&);
+  void judge_sent(const Outgoing&, const ProbeRequest&);
+  void judge_sent(const Outgoing&, const ProbeReply&) {}
+  void judge_sent(const Outgoing&, const detail::OneOf<RpcRequest, RpcReply> auto&) {
+    must(false, "the core sends an auxiliary RPC");
+  }
   void judge_removal(NodeId to, bool is_removed);
   void judge_rests(PersistId after, PersistId write, const char* what);
 

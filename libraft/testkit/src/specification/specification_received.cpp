@@ -26,7 +26,7 @@ bool makes_sense(const Message& message, NodeId self) {
   const auto* append = std::get_if<AppendEntries>(&message.body);
   return message.route.from != self && message.route.from != NodeId{} && term_of(message.body) < kTermMax &&
          (term_of(message.body) != Term{} || !is_request(message.body) ||
-          std::holds_alternative<PreVote>(message.body)) &&
+          std::holds_alternative<ProbeRequest>(message.body)) &&
          (append == nullptr || is_contiguous(*append));
 }
 
@@ -34,7 +34,7 @@ bool makes_sense(const Message& message, NodeId self) {
 
 void Specification::take(const CoreStep& step, const MessageReceived& received) {
   const Message& message = received.message;
-  if (is_misdirected(message)) return;
+  if (core::is_rpc(message.body) || is_misdirected(message)) return;
   turn_.is_foreign = is_foreign(message);
   if (turn_.is_foreign) return;
   if (is_request(message.body)) turn_.request = &message;
@@ -47,9 +47,9 @@ void Specification::take(const CoreStep& step, const MessageReceived& received) 
     turn_.is_ignorable = true;
     if (step.after.term == now_.term) return;
   }
-  // A PreVote changes nothing. Its reply and a RequestVote have rules of their own.
+  // A PreVote and a ProbeReply change nothing. A PreVoteReply and a RequestVote have rules of their own.
   if (!std::holds_alternative<PreVote>(message.body) && !std::holds_alternative<PreVoteReply>(message.body) &&
-      !std::holds_alternative<RequestVote>(message.body)) {
+      !std::holds_alternative<RequestVote>(message.body) && !std::holds_alternative<ProbeReply>(message.body)) {
     update_term(term_of(message.body));
   }
   std::visit([&](const auto& body) { receive(step, message.route, body); }, message.body);
@@ -63,7 +63,6 @@ void Specification::take(const CoreStep& step, const MessageReceived& received) 
 /// A node grants a pre-vote if it would vote and has not heard from a leader recently (§9.6). It does not matter who is
 /// a member in its own configuration (§4.1).
 void Specification::receive(const CoreStep& step, const Routing& route, const PreVote& asked) {
-  if (asked.term == Term{}) return;  // a probe, which only asks for the founder
   loss_.show(members(), {route.from, route.from_incarnation}, Term{asked.term.value - 1}, asked.last);
   turn_.removed = removal_of({route.from, route.from_incarnation}, asked.term, asked.last);
   const bool could_vote = asked.term > term_ || (asked.term == term_ && (!vote_ || vote_ == route.from));
@@ -76,7 +75,6 @@ void Specification::receive(const CoreStep& step, const Routing& route, const Pr
 }
 
 void Specification::receive(const CoreStep& step, const Routing& route, const PreVoteReply& reply) {
-  if (reply.proposed == Term{}) return;
   if (!awaits_cluster()) update_term(reply.term);
   const bool is_current = reply.proposed == Term{turn_.hard_state.term.value + 1};
   const bool is_asking = now_.role == Role::pre_candidate && is_current;
@@ -170,8 +168,8 @@ void Specification::receive(const CoreStep&, const Routing& route, const AppendE
   Disk* const disk = reply.term == term_ ? know_disk({route.from, route.from_incarnation}) : nullptr;
   if (disk == nullptr) return;
   disk->read_acknowledged = std::max(disk->read_acknowledged, reply.read_sequence);
-  // A follower does not count while it is too old for the log. The lowest byte of the unused index has its version.
-  const std::uint64_t newest_version = kUnsetClusterVersion + reply.rejected.value % 256;
+  // A follower does not count while it is too old for the log.
+  const std::uint32_t newest_version = reply.announcement.value_or(Announcement{}).versions.newest.cluster;
   const bool counts = reply.accepted && newest_version >= members().versions.cluster;
   if (!counts) leadership_.followers.at(route.from).sent = {};
   if (counts && reply.read_sequence >= disk->first_sequence) match(*disk, reply.match);

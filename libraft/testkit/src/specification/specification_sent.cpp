@@ -38,7 +38,7 @@ void Specification::judge_messages(const Effects& effects) {
 /// reply to a TimeoutNow may name the term before the election that it causes (§3.10).
 void Specification::judge_term(const Outgoing& sent) {
   const MessageBody& body = sent.message.body;
-  if (std::holds_alternative<PreVote>(body)) return;
+  if (std::holds_alternative<PreVote>(body) || std::holds_alternative<ProbeRequest>(body)) return;
   const Term term = term_of(body);
   const bool is_before = std::holds_alternative<TimeoutNowReply>(body) && turn_.request != nullptr &&
                          term == term_of(turn_.request->body) && term >= turn_.hard_state.term;
@@ -58,7 +58,8 @@ void Specification::judge_route(const Message& message) {
   // The driver fills in the cluster, the group and the incarnation of the sender.
   const bool names_itself = leadership_.is_founding && members().founder == Incarnation{};
   const Incarnation of_leader = names_itself ? self_.incarnation : members().founder;
-  const Incarnation founder = has_led() && is_request(message.body) ? of_leader : founder_;
+  const Incarnation known = has_led() && is_request(message.body) ? of_leader : founder_;
+  const Incarnation founder = std::holds_alternative<ProbeRequest>(message.body) ? Incarnation{} : known;
   // A leader may reply before it commits in the same step.
   const bool is_earlier = has_led() && !is_request(message.body) && route.founder == now_.founder;
   must(route.founder == founder || is_earlier, "a message has the bootstrap id {}, and must have {}",
@@ -79,6 +80,11 @@ bool Specification::is_reply_due(const Message& reply) {
 
 bool Specification::is_answer_to(const Routing& reply, const Routing& asked) {
   return reply.to == asked.from && reply.to_incarnation == asked.from_incarnation && reply.exchange == asked.exchange;
+}
+
+/// A follower probes a leader that is late. A former leader probes its followers, which may be quiescent.
+void Specification::judge_sent(const Outgoing& sent, const ProbeRequest&) {
+  must(role_ != Role::leader, "a leader probes node {}", sent.message.route.to.value);
 }
 
 void Specification::judge_sent(const Outgoing& sent, const PreVote& ask) {

@@ -87,8 +87,11 @@ const Fault kFaults[] = {
     {"message term",
      [](Outcome& o) {
        for (Outgoing& sent : o.effects.messages) {
-         std::visit([](auto& body) { ++body.term.value; }, sent.message.body);
-         return true;
+         const auto raise_term = [](auto& body) {
+           if constexpr (requires { body.term; }) ++body.term.value;
+           return requires { body.term; };
+         };
+         if (std::visit(raise_term, sent.message.body)) return true;
        }
        return false;
      }},
