@@ -1,7 +1,7 @@
 // Hosts whose replicas fail, which start slowly, and which grow old.
 #include "host_scene.hpp"
 #include "large/large_cluster.hpp"
-#include "node/client/sequencer.hpp"
+#include "node/calls/callers.hpp"
 #include "support/catch.hpp"
 
 #include <algorithm>
@@ -202,7 +202,7 @@ TEST_CASE("a router forgets unused groups, and executes each command once if it 
     };
     router.submit(group, Bytes("up"), {}, detail::make_completion<std::error_code, Applied>(keep));
     hosts.simulated.run_for(100ms);
-    const std::shared_ptr<node::Sequencer> client = router.sequencer(group, 3s);
+    const std::shared_ptr<node::ClientHandle> client = router.ordered_client(group, 3s);
     client->submit(Bytes("up"), detail::make_completion<std::error_code, Applied>(keep));
     hosts.simulated.run_for(100ms);
     client->close();

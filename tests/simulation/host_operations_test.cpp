@@ -1,8 +1,9 @@
 // Operations of the placement in situations that few seeds reach, or whose effect no invariant bounds.
 #include "core/members.hpp"
 #include "host_scene.hpp"
-#include "routing/serve.hpp"
+#include "routing/replica_server.hpp"
 #include "support/catch.hpp"
+#include "unit/node/fake_runtime.hpp"
 
 #include <algorithm>
 #include <string>
@@ -166,13 +167,21 @@ TEST_CASE("the replica of a leader has stopped leading when its move begins, and
   CHECK(from.status(kCutGroup).role == Role::follower);
   REQUIRE(
       scene.fleet.run_until([&] { return !from.status(kCutGroup).configuration.outgoing_voters.empty(); }, kPatience));
-  routing::IncomingCall incoming;
-  incoming.call.kind = host_rpc::Call::Kind::query;
-  std::optional<host_rpc::Answer> answer;
-  from.cluster()->nodes().visit(kCutGroup, [&](node::Node& node) {
-    answer = routing::serve(node, from.id(), node.leader().value(), incoming, nullptr);
-  });
-  REQUIRE(answer.value_or(host_rpc::Answer()).error == errc::no_leader);
+  struct Idle final : Job {
+    void run() noexcept override {}
+  } on_answers;
+  test::FakeRuntime unused;
+  routing::RouterSetup setup;
+  setup.self = from.id();
+  routing::ReplicaServer server(setup, from.cluster()->nodes(), unused, on_answers, {});
+  REQUIRE(from.status(kCutGroup).leader.has_value());
+  server.take({{to}, {.group = kCutGroup, .kind = host_rpc::Call::Kind::query}}, {});
+  std::vector<routing::Served> answers;
+  server.take_answers(answers);
+  server.close();
+  REQUIRE(answers.size() == 1);
+  CHECK(answers.front().answer.error == errc::no_leader);
+  CHECK_FALSE(answers.front().answer.is_absent);
   CHECK(outcome_of(scene, from, move) == "done");
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "node/state/transfer_area.hpp"
+#include "protocol/envelope.hpp"
 #include "protocol/input.hpp"
 
 #include <libraft/core.hpp>
@@ -45,6 +46,13 @@ struct StateAdvanced {
   std::vector<Entries> runs = {};        ///< contiguous; empty if a snapshot has replaced the entries
   std::vector<ApplyBatch> batches = {};  ///< the commands among them, and their replies
 };
+struct CommandsSettled {
+  std::vector<protocol::Settled> results;
+  std::size_t replies_bytes_max = 0;  ///< that the replica may keep now
+  std::size_t sessions_max = 0;       ///< likewise
+};
+/// A snapshot has replaced entries, so their commands will not be settled.
+struct StateRestored {};
 
 // Between snapshot and apply.
 
@@ -89,6 +97,9 @@ struct BackupOpened {
   Result<std::shared_ptr<SnapshotReader>> snapshot;
 };
 
+/// Enough callers have gone that it is worth looking for their calls; see Cancellations.
+struct CallsCancelled {};
+
 // Between feed and client.
 
 /// Asks for a read index of bounded age, and waits until it is applied.
@@ -102,9 +113,9 @@ struct StateConfirmed {
 };
 
 /// An input goes to the protocol, and each other kind to all subsystems.
-using Notice =
-    std::variant<protocol::Input, TransportStarted, PermitsChanged, OptionsChanged, StopBegun, RunQuery, QueryAnswered,
-                 StateAdvanced, SnapshotBegun, BeginCapture, CaptureBegun, SendCapture, CloseCapture, SnapshotAwaited,
-                 OpenBackup, BackupOpened, ConfirmState, StateConfirmed, ProbeSnapshots>;
+using Notice = std::variant<protocol::Input, TransportStarted, PermitsChanged, OptionsChanged, StopBegun,
+                            CallsCancelled, RunQuery, QueryAnswered, StateAdvanced, CommandsSettled, StateRestored,
+                            SnapshotBegun, BeginCapture, CaptureBegun, SendCapture, CloseCapture, SnapshotAwaited,
+                            OpenBackup, BackupOpened, ConfirmState, StateConfirmed, ProbeSnapshots>;
 
 }  // namespace libraft::node

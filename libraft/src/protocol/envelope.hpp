@@ -7,6 +7,7 @@
 #include "protocol/sessions/owner.hpp"
 
 #include <libraft/bytes.hpp>
+#include <libraft/components.hpp>
 #include <libraft/export.hpp>
 #include <libraft/types.hpp>
 
@@ -16,6 +17,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <system_error>
 
 namespace libraft::protocol {
 
@@ -66,6 +68,14 @@ struct Envelope {
   [[nodiscard]] std::uint64_t acknowledged() const {
     return stamp.window != 0 ? stamp.sequence - stamp.window : is_named() ? 0 : stamp.oldest_open - 1;
   }
+};
+
+/// The result of a command, for the core whose origin its envelope names.
+struct Settled {
+  bool has_client = false;
+  std::uint64_t ticket = 0;  ///< that of the envelope
+  std::error_code error;
+  Applied result;
 };
 
 [[nodiscard]] inline bool has_envelope(std::string_view entry) {

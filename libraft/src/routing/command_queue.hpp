@@ -4,7 +4,8 @@
 #pragma once
 
 #include "base/memory/queue.hpp"
-#include "routing/serve.hpp"
+#include "routing/host_rpc.hpp"
+#include "routing/outbox.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -13,6 +14,11 @@
 #include <vector>
 
 namespace libraft::routing {
+
+struct IncomingCall {
+  Caller caller;
+  host_rpc::Call call;
+};
 
 /// Stops the lingering for a while if hardly any commands meet, as with few clients on many groups.
 class LingerTrial {
@@ -45,15 +51,16 @@ class CommandQueue {
  public:
   void add(IncomingCall&& incoming, TimePoint now) {
     const GroupId group = incoming.call.group;
-    const auto found = calls_.find(group);
-    if (found == calls_.end()) order_.push_back({group, now});
+    if (last_ == nullptr || last_->front().call.group != group) last_ = &calls_[group];
+    if (last_->empty()) order_.push_back({group, now});
     bytes_ += bytes_of(incoming);
-    base::borrow(found == calls_.end() ? calls_[group] : found->second).push_back(std::move(incoming));
+    base::borrow(*last_).push_back(std::move(incoming));
   }
   /// Returns the calls of the group that has waited longest.
   [[nodiscard]] std::vector<IncomingCall> take() {
     auto found = calls_.extract(order_.front().group);
     order_.pop_front();
+    last_ = nullptr;
     for (const IncomingCall& each : found.mapped()) bytes_ -= bytes_of(each);
     return std::move(found.mapped());
   }
@@ -74,6 +81,7 @@ class CommandQueue {
   [[nodiscard]] static std::size_t bytes_of(const IncomingCall& each) { return sizeof each + each.call.data.size(); }
 
   std::unordered_map<GroupId, std::vector<IncomingCall>> calls_;
+  std::vector<IncomingCall>* last_ = nullptr;  // spares most lookups
   base::Queue<Turn> order_;
   std::size_t bytes_ = 0;
 };

@@ -1,6 +1,8 @@
 // What hosts tell each other beside the messages of their groups. docs/internals/formats.md has the grammar.
 #pragma once
 
+#include "node/calls/call.hpp"
+
 #include <libraft/components.hpp>
 #include <libraft/configuration.hpp>
 #include <libraft/export.hpp>
@@ -18,46 +20,7 @@
 namespace libraft::host_rpc {
 
 /// Asks a host to make a request on its replica of `group`.
-struct Call {
-  enum class Kind : std::uint8_t {
-    /// Asks whether the replica serves. The result has its commit index, and its cluster version in place of a term.
-    locate,
-    submit,
-    query,
-    local_query,
-    bounded_query,
-    /// Reads the feed from `since` on. The result has the next index, and the commands as its reply. If that index is
-    /// zero, the reader is up to date.
-    feed,
-    ordered,  ///< a command of an OrderedClient
-    routed,   ///< a command in a session of the router.
-    release,  ///< has a protocol::Release as its data
-  };
-
-  std::uint64_t id = 0;       ///< the answer repeats it
-  std::uint32_t attempt = 0;  ///< likewise
-  GroupId group;
-  Kind kind = Kind::locate;
-  bool may_relay = false;  ///< a host whose replica does not serve asks the other hosts
-  Duration timeout{};
-  std::string client;  ///< these three are those of SubmitOptions
-  std::uint64_t sequence = 0;
-  LogIndex since;
-  Bytes data;             ///< the command or the query
-  Duration max_age = {};  ///< of a bounded query
-  Duration wait = {};     ///< these two are those of FeedOptions
-  std::size_t bytes_max = 0;
-  std::uint32_t window = 0;  ///< of an ordered or a routed command; see protocol::Stamp
-
-  /// Returns true if a replica without a leader may be able to answer.
-  [[nodiscard]] bool accepts_stale_state() const {
-    return kind == Kind::local_query || kind == Kind::bounded_query || kind == Kind::feed;
-  }
-};
-
-[[nodiscard]] inline bool is_command(Call::Kind kind) {
-  return kind == Call::Kind::submit || kind >= Call::Kind::ordered;
-}
+using Call = node::Call;
 
 struct Answer {
   std::uint64_t id = 0;
@@ -68,6 +31,7 @@ struct Answer {
   NodeId leader;          ///< zero if unknown
   std::error_code error;  ///< on the wire, one that is neither of libraft nor of the system becomes errc::bad_query
   Applied result;
+  std::uint32_t cluster_version = 0;  ///< of the group; only in the answer to `locate`
 };
 
 struct Calls {

@@ -43,7 +43,7 @@ class Link {
     return answered_upto_ < sent_at && heard_at_ > heard_after;
   }
 
-  base::Queue<std::uint64_t> waiting;  ///< the requests that find no room; some may have gone elsewhere
+  base::Queue<std::uint64_t> waiting;  ///< the calls that find no room; some may have gone elsewhere
 
  private:
   struct Sent {

@@ -20,6 +20,7 @@ struct Caller {
   NodeId host;
   std::uint64_t exchange = 0;  ///< see Routing::exchange
   std::uint32_t router = 0;
+  std::uint32_t version = 0;  ///< see Routing::version
 
   friend auto operator<=>(const Caller&, const Caller&) = default;
 };
@@ -93,6 +94,7 @@ class Outbox {
     Routing request;
     request.from = caller.host;
     request.exchange = caller.exchange;
+    request.version = caller.version;
     return request;
   }
 

@@ -1,8 +1,6 @@
-// The way into a router, and its turns. The other files with its name have the rest of the class.
 #include "routing/router.hpp"
 
 #include "base/overloaded.hpp"
-#include "node/client/sequencer.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -10,285 +8,227 @@
 namespace libraft::routing {
 namespace {
 
-/// What an open request takes besides its data.
-constexpr std::size_t kRequestOverheadBytes = 512;
+/// A session that expires within this many times the patience after the last answer of its group fails a command.
+constexpr int kPatiencesOfSince = 10;
+
+/// No replica refuses an ordered command for its load, so the router bounds them. The bound has room for the windows of
+/// two clients, or of thousands that send small commands.
+node::Calls::Setup calls_of(const RouterSetup& setup) {
+  return {.owner = {setup.origin, true, setup.self},
+          .pause_min = setup.patience / 64,
+          .pause_max = setup.patience / 2,
+          .since_age_max = kPatiencesOfSince * setup.patience,
+          .ordered_bytes_max = 2 * node::Calls::kInFlightBytesMax};
+}
 
 }  // namespace
 
 Router::Router(Setup setup, Runtime& runtime, Replicas& replicas, Channel& channel)
     : setup_(std::move(setup)),
       runtime_(runtime),
-      replicas_(replicas),
       channel_(channel),
-      postbox_(std::make_shared<Postbox<Input>>(runtime, posted_job_)),
-      served_(std::make_shared<Postbox<Served>>(runtime, served_job_)),
-      requests_(setup_.origin),
-      outbox_(channel, setup_.number) {}
+      inbox_(runtime, posted_job_),
+      callers_(calls_of(setup_)),
+      outbox_(channel, setup_.number),
+      server_(setup_, replicas, runtime, served_job_,
+              [this](NodeId host, host_rpc::Call call, node::Completion<Applied> done) {
+                admit({{std::move(call), std::move(done)}, host});
+              }),
+      attempts_(setup_, callers_.calls(), outbox_, server_) {}
 
 // Any thread.
 
 void Router::submit(GroupId group, Bytes command, SubmitOptions options, node::Completion<Applied> done) {
-  if (options.client.empty() != (options.sequence == 0) || options.client.size() > SubmitOptions::kClientBytesMax) {
-    return done(errc::invalid_argument, {});
-  }
-  submit_in_order(group, std::move(command), std::move(options), 0, std::move(done));
-}
-
-void Router::submit_in_order(GroupId group, Bytes command, SubmitOptions options, std::uint32_t window,
-                             node::Completion<Applied> done) {
-  Request request{{}, node::deadline_after(runtime_.now(), options.timeout), std::move(done)};
-  host_rpc::Call& call = request.call;
-  call.group = group;
-  call.kind = window == 0 ? Kind::submit : Kind::ordered;
-  call.client = std::move(options.client);
-  call.sequence = options.sequence;
-  call.since = options.since;
-  call.data = std::move(command);
-  call.window = window;
-  request.is_of_client = window != 0;
-  admit(std::move(request));
-}
-
-std::shared_ptr<node::Sequencer> Router::sequencer(GroupId group, Duration timeout) {
-  return std::make_shared<node::Sequencer>(own_sessions(group), timeout);
-}
-
-std::shared_ptr<node::OwnSessions> Router::own_sessions(GroupId group) {
-  const std::lock_guard lock(own_mutex_);
-  if (const auto known = own_.find(group); known != own_.end()) return known->second;
-  // Callers may ask for any number of groups that do not exist, or no longer.
-  if (own_.size() > 2 * own_after_sweep_) {
-    std::erase_if(own_, [this](const auto& each) {
-      if (each.second.use_count() != 1) return false;
-      used_clients_ = std::max(used_clients_, each.second->last_client());
-      return true;
-    });
-    own_after_sweep_ = own_.size();
-  }
-  const auto request_of = [this, group](Duration timeout, node::Completion<Applied> done) {
-    Request request{{}, node::deadline_after(runtime_.now(), timeout), std::move(done)};
-    request.call.group = group;
-    request.is_of_client = true;
-    return request;
-  };
-  const auto locate = [this, request_of](Duration timeout, node::Completion<Applied> done) {
-    admit(request_of(timeout, std::move(done)));
-  };
-  const auto pause = [this, request_of](Duration time, node::Completion<Applied> done) {
-    Request request = request_of(time, std::move(done));
-    request.is_pause = true;
-    admit(std::move(request));
-  };
-  const auto release = [this, request_of](Bytes bytes, node::Completion<Applied> done) {
-    Request request = request_of(SubmitOptions().timeout, std::move(done));
-    request.call.kind = Kind::release;
-    request.call.data = std::move(bytes);
-    admit(std::move(request));
-  };
-  const auto read = [this, group](std::string text, ReadOptions options, node::Completion<Applied> done) {
-    Request request = query_of(group, std::move(text), options, std::move(done));
-    request.is_of_client = true;
-    admit(std::move(request));
-  };
-  node::OwnSessions::Target target{
-      runtime_, busy_clients_, std::bind_front(&Router::submit_in_order, this, group), read, locate, pause, release};
-  auto made = std::make_shared<node::OwnSessions>(std::move(target), setup_.origin, setup_.self, true, used_clients_);
-  return own_.emplace(group, std::move(made)).first->second;
+  admit({{node::command_call(group, std::move(command), std::move(options)), std::move(done)}});
 }
 
 void Router::query(GroupId group, std::string request, ReadOptions options, node::Completion<Applied> done) {
-  admit(query_of(group, std::move(request), options, std::move(done)));
-}
-
-Router::Request Router::query_of(GroupId group, std::string request, ReadOptions options,
-                                 node::Completion<Applied> done) const {
-  Kind kind = options.consistency == Consistency::local ? Kind::local_query : Kind::query;
-  if (options.max_age != Duration::zero()) kind = Kind::bounded_query;
-  return {{0, 0, group, kind, false, {}, {}, 0, {}, Bytes(std::move(request)), options.max_age},
-          node::deadline_after(runtime_.now(), options.timeout),
-          std::move(done)};
+  admit({{node::query_call(group, std::move(request), options), std::move(done)}});
 }
 
 void Router::read_commands(GroupId group, LogIndex from, FeedOptions options, node::Completion<CommandBatch> done) {
-  host_rpc::Call call;
-  call.group = group;
-  call.kind = Kind::feed;
-  call.since = std::max(from, LogIndex{1});
-  call.wait = std::max(options.wait, Duration::zero());
-  call.bytes_max = std::min({options.bytes_max, FeedOptions::kBytesMax, channel_.message_bytes_max() / 2});
-  const TimePoint wait_until = node::deadline_after(runtime_.now(), call.wait);
+  const Duration wait = std::max(options.wait, Duration::zero());
+  node::Call call{.group = group,
+                  .kind = node::Call::Kind::feed,
+                  .timeout = std::min(wait, Duration::max() - setup_.feed_patience()) + setup_.feed_patience(),
+                  .since = std::max(from, LogIndex{1}),
+                  .wait = wait,
+                  .bytes_max = std::min({options.bytes_max, FeedOptions::kBytesMax, channel_.message_bytes_max() / 2})};
+  detail::CancelState* const cancellation = done.cancel_state();
   auto decode = [pass_on = std::move(done)](std::error_code error, const Applied& result) mutable {
     if (error) return pass_on(error == errc::no_leader ? errc::not_caught_up : error, {});
     auto commands = host_rpc::decode_feed(result.reply);
     commands ? pass_on({}, {*std::move(commands), result.index}) : pass_on(commands.error(), {});
   };
-  admit({std::move(call), node::deadline_after(wait_until, kFeedPatiences * setup_.patience),
-         detail::make_completion<std::error_code, Applied>(std::move(decode))});
+  admit({{std::move(call), detail::make_completion<std::error_code, Applied>(std::move(decode), cancellation)}});
 }
 
-void Router::admit(Request&& request) {
-  if (request.call.group == kPlacementGroup) return request.done(errc::invalid_argument, {});
-  if (request.call.data.size() > channel_.message_bytes_max()) return request.done(errc::command_too_large, {});
-  channel_.connect();
-  const std::size_t bytes = request.bytes = request.call.data.size() + kRequestOverheadBytes;
-  const std::size_t before = bytes_.fetch_add(bytes);
-  const bool waits_for_room =
-      request.is_pause || request.call.kind == Kind::ordered || request.call.kind == Kind::release;
-  const bool fits = waits_for_room || before == 0 || before + bytes <= setup_.bytes_max;
-  Input input(std::move(request));
-  if (fits && postbox_->put(std::move(input))) return;
-  bytes_ -= bytes;
-  // NOLINTNEXTLINE(bugprone-use-after-move): the postbox has not taken it
-  std::get<Request>(input).done(fits ? errc::stopped : errc::overloaded, {});
+std::shared_ptr<node::ClientHandle> Router::ordered_client(GroupId group, Duration timeout) {
+  const auto target = [this](node::CallRequest&& request) { admit({std::move(request)}); };
+  return std::make_shared<node::ClientHandle>(target, group, timeout);
 }
 
-void Router::take(const Routing& route, host_rpc::Calls&& calls) {
-  postbox_->put(Called{{route.from, route.exchange, calls.router}, std::move(calls.calls)});
+/// Only the protocol lane can refuse a call of an ordered client in its order.
+void Router::admit(Wanted&& wanted) {
+  node::CallRequest& request = wanted.request;
+  if (!request.client) {
+    std::error_code error = refusal_of(request.call);
+    if (!error && is_closed_) error = errc::stopped;
+    if (!error && !callers_.reserve(request, request.call.data.size() + node::kCallOverheadBytes, setup_.bytes_max))
+      error = errc::overloaded;
+    if (error) return request.done(error, {});
+  }
+  if (request.done) channel_.connect();
+  request.done.tell_cancellation_to(cancellations_);
+  request.begun_at = runtime_.now();
+  inbox_.put(std::move(wanted));
 }
 
-void Router::take(const Routing& route, host_rpc::Answers&& answers) {
-  postbox_->put(Answered{route.from, std::move(answers.answers)});
+std::error_code Router::refusal_of(const node::Call& call) const {
+  if (call.group == kPlacementGroup || (is_command(call.kind) && !has_valid_name(call))) return errc::invalid_argument;
+  return call.data.size() > channel_.message_bytes_max() ? errc::command_too_large : std::error_code();
 }
 
-void Router::take(const Routing& route, host_rpc::Poll&& poll) {
-  postbox_->put(Polled{{route.from, route.exchange, poll.router}, std::move(poll)});
-}
-
-void Router::take(const Routing& route, host_rpc::PollResult&& result) {
-  postbox_->put(PollAnswered{route.from, std::move(result)});
+void Router::take(const Routing& route, Rpc&& rpc) {
+  if (!is_closed_) inbox_.put(Received{route, std::move(rpc)});
 }
 
 void Router::take(const Hosts& hosts) {
-  postbox_->put(hosts);
+  if (!is_closed_) inbox_.put(hosts);
 }
 
 void Router::drain(node::Completion<> done) {
-  Input input(Drain{std::move(done)});
-  // NOLINTNEXTLINE(bugprone-use-after-move): the postbox has not taken it
-  if (!postbox_->put(std::move(input))) std::get<Drain>(input).done({});
+  if (is_closed_) return done({});
+  inbox_.put(Drain{std::move(done)});
 }
 
 void Router::close() {
-  served_->close();
-  postbox_->put(Closed{});
-  postbox_->close();
+  server_.close();
+  if (!is_closed_.exchange(true)) inbox_.put(Closed{});
 }
 
 // Turns.
 
-void Router::on_posted() {
-  postbox_->take(taken_);
-  now_ = runtime_.now();
-  for (Input& input : taken_) handle(input);
-  taken_.clear();
-  end_turn();
+TimePoint Router::begin_turn() {
+  const TimePoint now = runtime_.now();
+  attempts_.begin_turn(now);
+  return now;
 }
 
-void Router::handle(Input& input) {
+void Router::on_posted() {
+  const std::size_t cancelled = cancellations_.count();
+  inbox_.take(taken_);
+  const TimePoint now = begin_turn();
+  const base::Overloaded handle_input{
+      [&](Wanted& wanted) { handle(wanted); },
+      [&](Received& received) { handle(received, now); },
+      [&](Hosts& hosts) { attempts_.on_hosts(std::move(hosts)); },
+      [&](Drain& drain) {
+        stage_ = std::max(stage_, Stage::draining);
+        drains_.push_back(std::move(drain.done));
+      },
+      [](Cancelled&) {},
+      [&](Closed&) {
+        take_answers();  // the results that have arrived
+        stage_ = Stage::ended;
+      },
+  };
+  for (Input& input : taken_) std::visit(handle_input, input);
+  taken_.clear();
+  if (cancelled != 0 && stage_ != Stage::ended && cancellations_.take(cancelled, callers_.calls().size()))
+    callers_.drop_cancelled(now + setup_.election_timeout(),
+                            [this](node::Calls::Open& open) { attempts_.withdraw(open); });
+  end_turn(now);
+}
+
+void Router::handle(Wanted& wanted) {
+  node::CallRequest& request = wanted.request;
+  std::error_code refusal = request.client ? refusal_of(request.call) : std::error_code();
+  if (stage_ != Stage::running) refusal = errc::stopped;
+  const bool is_relayed = wanted.relayed_for != NodeId{};
+  const bool is_drained = !is_relayed && request.call.kind != node::Call::Kind::feed;
+  node::Calls::Open* const open = callers_.take(std::move(request), refusal, is_drained);
+  if (open != nullptr && is_relayed) attempts_.relay_for(wanted.relayed_for, *open);
+}
+
+void Router::handle(Received& received, TimePoint now) {
+  if (stage_ == Stage::ended) return;
+  const Routing& route = received.route;
+  const auto caller_of = [&route](std::uint32_t router) {
+    return Caller{route.from, route.exchange, router, route.version};
+  };
   std::visit(base::Overloaded{
-                 [&](Request& request) { begin(std::move(request)); },
-                 [&](Called& called) {
-                   for (host_rpc::Call& call : called.calls) on_call({called.caller, std::move(call)});
+                 [&](host_rpc::Calls& batch) {
+                   for (host_rpc::Call& call : batch.calls)
+                     server_.take({caller_of(batch.router), std::move(call)}, now);
                  },
-                 [&](Answered& answered) {
-                   for (host_rpc::Answer& answer : answered.answers) on_answer(answered.host, answer);
+                 [&](host_rpc::Answers& batch) {
+                   for (host_rpc::Answer& answer : batch.answers) attempts_.on_answer(route.from, answer);
                  },
-                 [&](Polled& polled) { outbox_.add(polled.caller, result_of(polled.poll)); },
-                 [&](PollAnswered& answered) { on_poll_result(answered.host, answered.result); },
-                 [&](Drain& drain) {
-                   busy_clients_.begin_drain();
-                   if (drain.done) drains_.push_back(std::move(drain.done));
-                 },
-                 [&](Hosts& hosts) { on_hosts(std::move(hosts)); },
-                 [&](Closed&) {
-                   is_closed_ = true;
-                   on_served();  // the results that have arrived
-                   end_all();
-                 },
+                 [&](host_rpc::Poll& poll) { outbox_.add(caller_of(poll.router), server_.result_of(poll, now)); },
+                 [&](host_rpc::PollResult& result) { attempts_.on_poll_result(route.from, result); },
              },
-             input);
+             received.rpc);
+}
+
+void Router::on_served() {
+  const TimePoint now = begin_turn();
+  take_answers();
+  end_turn(now);
+}
+
+void Router::take_answers() {
+  if (stage_ == Stage::ended) return;
+  server_.take_answers(answers_);
+  for (auto& [caller, answer] : answers_) {
+    caller.host == setup_.self ? attempts_.on_answer(setup_.self, answer) : outbox_.add(caller, std::move(answer));
+  }
+  answers_.clear();
 }
 
 void Router::on_timer() {
-  now_ = runtime_.now();
+  const TimePoint now = begin_turn();
   armed_ = kNever;
-  const auto is_alive = [this](std::uint64_t id, TimePoint at) { return is_due_at(id, at); };
-  for (std::uint64_t id = 0; timers_.take_due(now_, is_alive, id);) on_due(*requests_.find(id));
-  end_turn();
+  if (stage_ != Stage::ended) attempts_.on_time();
+  end_turn(now);
+}
+
+void Router::end_turn(TimePoint now) {
+  node::Calls& calls = callers_.calls();
+  if (stage_ == Stage::ended) {
+    calls.end_all(errc::stopped);
+  } else {
+    attempts_.send_waiting();
+    server_.pass_commands_on(now);
+  }
+  callers_.answer();
+  if (!drains_.empty() && callers_.counted() == 0) {
+    for (node::Completion<>& done : std::exchange(drains_, {})) done({});
+  }
+  outbox_.flush(static_cast<std::uint64_t>(attempts_.time_of_polls().time_since_epoch().count()));
+  if (stage_ == Stage::ended) return;
+  // Without a placement, nobody tells that a group is gone.
+  calls.forget_groups([this, now](const node::Calls::Group& group) {
+    return group.answered_at <= now - kPatiencesOfSince * setup_.patience &&
+           setup_.whereabouts(group.id).hosts.empty() && !server_.has_replica(group.id);
+  });
+  const TimePoint due = std::min(calls.next_deadline(), server_.next_deadline());
+  if (due < armed_) runtime_.arm(armed_ = due, timer_job_);
 }
 
 /// Nothing tells how far the turn has come, so the router ends as at a stop.
 void Router::on_exception() {
   setup_.on_failure(node::failure_by_exception());
-  served_->close();
-  postbox_->close();
+  server_.close();
   is_closed_ = true;
+  stage_ = Stage::ended;
   answers_.clear();
+  callers_.end_all(errc::stopped);
   for (Input& input : std::exchange(taken_, {})) {
-    if (auto* const request = std::get_if<Request>(&input); request != nullptr && request->done)
-      request->done(errc::stopped, {});
-    if (auto* const drain = std::get_if<Drain>(&input); drain != nullptr && drain->done) drain->done({});
+    if (auto* const wanted = std::get_if<Wanted>(&input)) node::end_with(wanted->request.done, errc::stopped);
+    if (auto* const drain = std::get_if<Drain>(&input)) node::end_with(drain->done, {});
   }
-  end_all();
   for (node::Completion<>& done : std::exchange(drains_, {})) done({});
-}
-
-void Router::end_all() {
-  requests_.each([this](Request& open) { end(open, open.copies > 0 ? errc::interrupted : errc::stopped); });
-}
-
-bool Router::is_due_at(std::uint64_t id, TimePoint at) {
-  const Request* const request = requests_.find(id);
-  return request != nullptr && request->due_at == at;
-}
-
-void Router::end_turn() {
-  begin_waiting_commands();
-  send_waiting_calls();
-  pass_commands_on();
-  if (!drains_.empty() && of_users_ == 0 && busy_clients_.are_idle()) {
-    for (node::Completion<>& done : std::exchange(drains_, {})) done({});
-  }
-  if (requests_.size() == 0) timers_.clear();
-  requests_.shrink();
-  if (routes_.size() > 2 * routes_after_sweep_) forget_unused_routes();
-  outbox_.flush(static_cast<std::uint64_t>(time_of_polls().time_since_epoch().count()));
-  timers_.tidy(requests_.size(), [this](std::uint64_t id, TimePoint at) { return is_due_at(id, at); });
-  const TimePoint due = std::min(timers_.next(), commands_due_);
-  if (due < armed_) runtime_.arm(armed_ = due, timer_job_);
-}
-
-/// Without a placement, nobody tells that a group is gone. So the router may forget one that exists, and its later
-/// commands continue above all numbers that it has forgotten. Otherwise, the group would take them for repeats.
-void Router::forget_unused_routes() {
-  std::erase_if(routes_, [this](const auto& each) {
-    const auto& [group, route] = each;
-    const bool has_clients = route.own.use_count() > 2;  // besides the route and `own_`
-    const bool is_busy = !route.sessions.are_idle() || route.ordered_bytes != 0 || !route.ordered_waiting.empty();
-    if (has_clients || is_busy || route.answered_at > now_ - kSinceAgeMax * setup_.patience) return false;
-    if (!setup_.whereabouts(group).hosts.empty() || replicas_.visit(group, [](node::Node&) {})) return false;
-    used_sequence_ = std::max(used_sequence_, route.sessions.highest_sequence());
-    return true;
-  });
-  routes_after_sweep_ = routes_.size();
-}
-
-/// The calls for a host that is lost, and their answers, are lost too.
-void Router::on_hosts(Hosts hosts) {
-  hosts_ = std::move(hosts);
-  std::erase_if(links_, [this](const auto& link) { return !is_reachable(link.first); });
-  requests_.each([this](Request& request) {
-    if (request.asked != NodeId{} && !is_reachable(request.asked)) {
-      request.is_absent_so_far = false;
-      request.asked = {};
-      wait(request, Duration::zero());
-    }
-  });
-}
-
-bool Router::is_reachable(NodeId host) const {
-  const auto found = hosts_.find(host);
-  return host == setup_.self || (found != hosts_.end() && found->second);
 }
 
 }  // namespace libraft::routing

@@ -19,7 +19,7 @@
 #include <vector>
 
 namespace libraft::node {
-class Sequencer;
+class ClientHandle;
 }
 
 namespace libraft::detail {
@@ -33,8 +33,8 @@ class ClientGate final : public HandlerQueue, public std::enable_shared_from_thi
   ClientGate(const ClientGate&) = delete;
   ClientGate& operator=(const ClientGate&) = delete;
 
-  /// `lane` and the target of `sequencer` belong to the owner.
-  [[nodiscard]] OrderedClient client(std::shared_ptr<node::Sequencer> sequencer, HandlerQueue& lane);
+  /// `lane` and the target of `handle` belong to the owner.
+  [[nodiscard]] OrderedClient client(std::shared_ptr<node::ClientHandle> handle, HandlerQueue& lane);
 
   /// See HandlerQueue::executor_for_token(). `lane` belongs to the owner. If the system refuses a thread, the executor
   /// is empty, and Asio throws when the token makes its timer.

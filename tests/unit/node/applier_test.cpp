@@ -37,7 +37,7 @@ struct ApplierFixture : PartFixture {
         const auto& answer = query->answer;
         log += "answered '" + (answer ? std::string(answer->view()) : answer.error().message()) + "' at " +
                std::to_string(query->seen.index.value) + ";";
-      } else {
+      } else if (!std::holds_alternative<node::StateRestored>(notice)) {
         advanced = std::get<node::StateAdvanced>(std::move(notice));
       }
     };

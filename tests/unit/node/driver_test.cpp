@@ -57,7 +57,10 @@ struct DriverFixture : PartFixture, node::Driver::Host, node::CoreListener {
   node::SessionMachine machine{list, 0};
   std::unique_ptr<Storage> storage = memory_storage();
   const base::NodeSettings options;
-  node::Driver driver{{options, *storage, transport, machine, runtime, reporter}, *this, core_start(), {}, this};
+  const node::Setup setup{};
+  node::NodeCallers callers{options, 1};
+  node::Driver driver{
+      {options, setup, *storage, transport, machine, runtime, reporter, callers}, *this, core_start(), {}, this};
 };
 
 using Numbers = std::vector<std::uint64_t>;

@@ -69,6 +69,35 @@ TEST_CASE("a cluster without an intact copy of an entry stays unavailable and na
   CHECK(waiting->is_done());
 }
 
+TEST_CASE("commands wait while their node is under repair, and then run in their order") {
+  WalWorld world(3);
+  world.start();
+  world.write({"first"});
+  world.stop_all();
+  world.flip(world[1], ".wal", "first");
+  world.restart(world[1]);
+  std::vector<std::error_code> ends;
+  const auto note = [&ends] {
+    return detail::make_completion<std::error_code, Applied>(
+        [&ends](std::error_code error, const Applied&) { ends.push_back(error); });
+  };
+  const auto hasty = world[1].node->ordered_client(1s);
+  const auto patient = world[1].node->ordered_client(100s);
+  for (const char* const command : {"second", "third"}) {
+    hasty->submit(Bytes("never"), note());
+    patient->submit(Bytes(command), note());
+  }
+  const auto plain = world[1].submit("never");
+  world.pass(30s);
+  REQUIRE_FALSE(world[1].status().repair.empty());
+  CHECK(plain->error == errc::no_leader);
+  CHECK(std::exchange(ends, {}) == std::vector<std::error_code>{errc::no_leader, errc::earlier_command_failed});
+
+  for (const std::uint64_t id : {2u, 3u}) world.restart(world[id]);
+  CHECK(world.all_reach(three_commands()));
+  CHECK(ends == std::vector<std::error_code>(2));
+}
+
 TEST_CASE("a node that starts with a damaged log tells its host which history it has") {
   WalWorld world(3);
   world.start();

@@ -1,26 +1,11 @@
-// How a router keeps its requests and the commands of other hosts.
+// How a router gathers commands.
 #include "routing/command_queue.hpp"
-#include "routing/slot_map.hpp"
 
 #include "support/catch.hpp"
 
 #include <string>
 
 namespace libraft::routing {
-
-TEST_CASE("the id of a request that has ended finds no later one") {
-  SlotMap<std::string> requests(77);
-  const std::uint64_t first = requests.add("first");
-  requests.erase(first);
-  const std::uint64_t second = requests.add("second");
-  CHECK(requests.find(first) == nullptr);
-  CHECK(*requests.find(second) == "second");
-  CHECK(requests.size() == 1);
-
-  SlotMap<std::string> restarted(78);
-  CHECK(restarted.add("third") != first);
-  CHECK(restarted.find(first) == nullptr);
-}
 
 TEST_CASE("routed commands leave by group, beginning with the oldest one") {
   CommandQueue queue;

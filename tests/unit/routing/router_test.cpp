@@ -64,8 +64,8 @@ struct LoneRouter : Replicas, Channel::Listener {
   void answer_locate(std::uint32_t version) {
     runtime.run_all();
     REQUIRE(calls.back().kind == Kind::locate);
-    const host_rpc::Answer answer{calls.back().id,     calls.back().attempt, Kind::locate, false, false, {2}, {},
-                                  {{5}, {version}, {}}};
+    const host_rpc::Answer answer{
+        calls.back().id, calls.back().attempt, Kind::locate, false, false, {2}, {}, {{5}, {}, {}}, version};
     Routing route;
     route.from = {2};
     router.take(route, host_rpc::Answers{0, {answer}});
@@ -100,7 +100,7 @@ struct LoneRouter : Replicas, Channel::Listener {
 TEST_CASE_METHOD(LoneRouter, "a router holds a command back until its group has reached the floor") {
   submit();
   answer_locate(kOldestClusterVersion - 1);
-  pass(kPatience / 2);
+  pass(GENERATE(Duration::zero(), Duration(kPatience) / 2));  // the next answer comes in the pause, or after it
   CHECK(ends.empty());
   SECTION("the group rises") {
     answer_locate(kOldestClusterVersion);
@@ -125,7 +125,7 @@ TEST_CASE_METHOD(LoneRouter, "an exception in a router is reported, and ends eac
   runtime.run_all();
   submit();
   CHECK(failures == std::vector<std::string>{"an unexpected exception was thrown: broken"});
-  CHECK(ends == std::vector<std::error_code>{errc::stopped, errc::interrupted, errc::stopped, errc::stopped});
+  CHECK(ends == std::vector<std::error_code>{errc::interrupted, errc::stopped, errc::stopped, errc::stopped});
 }
 
 }  // namespace libraft::routing

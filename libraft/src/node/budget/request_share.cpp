@@ -12,25 +12,34 @@ constexpr std::int64_t kPoolLeftPerLoan = 3;
 
 Completion<Applied>* completion_with_payload(Request& request) {
   if (auto* proposal = std::get_if<ProposeRequest>(&request)) return &proposal->done;
-  if (auto* submission = std::get_if<SubmitRequest>(&request)) return &submission->done;
+  if (auto* call = std::get_if<CallRequest>(&request)) return &call->done;
   if (auto* query = std::get_if<QueryRequest>(&request)) return &query->done;
   return nullptr;
 }
 
 }  // namespace
 
+void GiveBack::operator()(RequestShare* share) const {
+  share->give_back(bytes);
+}
+
 bool RequestShare::charge(Request& request) {
   Completion<Applied>* const done = completion_with_payload(request);
   if (done == nullptr) return true;
   const auto bytes = static_cast<std::int64_t>(charged_bytes(request));
   if (!take(bytes)) return false;
-  const auto release = [bytes](RequestShare* share) { share->give_back(bytes); };
-  std::unique_ptr<RequestShare, decltype(release)> charged(this, release);
+  Charge charged(this, GiveBack{bytes});
+  if (auto* const call = std::get_if<CallRequest>(&request)) {
+    call->charge = std::move(charged);
+    return true;
+  }
+  detail::CancelState* const cancellation = done->cancel_state();
   *done = detail::make_completion<std::error_code, Applied>(
       [held = std::move(charged), next = std::move(*done)](std::error_code error, Applied result) mutable {
         held.reset();  // first, so that the caller has room for its next request
         next(error, std::move(result));
-      });
+      },
+      cancellation);
   return true;
 }
 

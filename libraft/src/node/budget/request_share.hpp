@@ -16,11 +16,13 @@ class RequestShare {
  public:
   explicit RequestShare(SharedBudget& budget) : budget_(budget) {}
 
-  /// Returns false if the request does not fit. Otherwise, its completion returns the bytes, and so must not outlive
+  /// Returns false if the request does not fit. Otherwise, its end returns the bytes, and so it must not outlive
   /// this object.
   [[nodiscard]] bool charge(Request& request);
 
  private:
+  friend GiveBack;
+
   [[nodiscard]] bool take(std::int64_t bytes);
   void give_back(std::int64_t bytes);
   [[nodiscard]] std::int64_t beyond_own(std::int64_t used) const;

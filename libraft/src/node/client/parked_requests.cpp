@@ -9,8 +9,7 @@ namespace {
 bool waits_for_core(const Request& request) {
   if (const auto* read = std::get_if<ReadIndexRequest>(&request)) return read->consistency == Consistency::local;
   if (const auto* query = std::get_if<QueryRequest>(&request)) return query->consistency == Consistency::local;
-  return is_one_of<WaitAppliedRequest, WaitLeaderRequest, SnapshotRequest, BackupRequest, SubmitRequest, FeedRequest>(
-      request);
+  return is_one_of<WaitAppliedRequest, WaitLeaderRequest, SnapshotRequest, BackupRequest, FeedRequest>(request);
 }
 
 }  // namespace
@@ -28,6 +27,12 @@ void ParkedRequests::on_time(TimePoint now) {
   while (next_deadline() <= now) {
     auto late = parked_.extract(parked_.begin());
     end_with(late.mapped(), late_error_of(late.mapped()));
+  }
+}
+
+void ParkedRequests::drop_cancelled() {
+  for (auto at = parked_.begin(); at != parked_.end();) {
+    if (const auto each = at++; is_cancelled(each->second)) end_with(parked_.extract(each).mapped(), errc::cancelled);
   }
 }
 

@@ -18,6 +18,8 @@ class ParkedRequests {
   void take(Request&& request, TimePoint now, Duration election_timeout);
   void on_time(TimePoint now);
   [[nodiscard]] TimePoint next_deadline() const { return parked_.empty() ? kNever : parked_.begin()->first; }
+  void drop_cancelled();
+  [[nodiscard]] std::size_t size() const { return parked_.size(); }
   /// Removes and returns all requests.
   [[nodiscard]] std::vector<Request> release();
 

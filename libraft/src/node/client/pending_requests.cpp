@@ -260,6 +260,15 @@ std::size_t PendingRequests::on_time(TimePoint now) {
   return ended;
 }
 
+void PendingRequests::drop_cancelled() {
+  for (Proposal& proposal : proposals_) {
+    if (proposal.done.is_cancelled()) end_proposal(proposal, errc::interrupted, {});
+  }
+  for (auto at = waiters_.begin(); at != waiters_.end();) {
+    if (const auto each = at++; is_cancelled(each->second.request)) end(each->first, errc::interrupted);
+  }
+}
+
 void PendingRequests::end_all(std::error_code harmless) {
   base::Queue<Proposal> proposals;
   proposals.swap(proposals_);

@@ -104,6 +104,8 @@ class PendingRequests {
 
   /// Ends the requests whose deadline has passed, and returns their number.
   std::size_t on_time(TimePoint now);
+  /// As after a timeout, a proposal or a change still takes its course.
+  void drop_cancelled();
   /// May be that of a request which has ended.
   [[nodiscard]] TimePoint next_deadline() const { return deadlines_.next(); }
   [[nodiscard]] std::size_t size() const { return live_proposals_ + waiters_.size(); }

@@ -14,6 +14,7 @@ namespace libraft::node {
 
 ClientSubsystem::ClientSubsystem(const Services& node)
     : Subsystem(node),
+      calls_(node.callers.calls()),
       pending_([&node](RequestId id, std::string query) {
         node.events.post(RunQuery{id, std::move(query)});
       }),
@@ -30,13 +31,13 @@ ClientSubsystem::ClientSubsystem(const Services& node)
                    const Identity& self = node.protocol.self();
                    return core::is_member(members, self.node) && !is_replacing(members, self);
                  }}),
-      submissions_(node.options) {}
+      submissions_(node, requests_) {}
 
 // From the users to the protocol.
 
 void ClientSubsystem::take(Request&& request) {
-  if (auto* submission = std::get_if<SubmitRequest>(&request)) {
-    submissions_.take(std::move(*submission), requests_.size());
+  if (auto* submission = std::get_if<CallRequest>(&request)) {
+    node_.callers.admit(std::move(*submission), {}, requests_.size());
   } else if (auto* change = std::get_if<ChangeRequest>(&request)) {
     take_change(std::move(*change));
   } else if (auto* backup = std::get_if<BackupRequest>(&request)) {
@@ -71,11 +72,31 @@ void ClientSubsystem::take_change(ChangeRequest request) {
 }
 
 std::optional<protocol::Input> ClientSubsystem::next_input() {
-  // Submitted commands come back as a batch, which then counts for the turn.
-  if (submissions_.has_new()) return submissions_.take_new();
+  // Submitted commands come first, so that their batch counts for the turn.
+  if (calls_.size() != 0 || calls_.has_work() || !submissions_.is_idle()) {
+    const TimePoint now = node_.runtime.now();
+    submissions_.follow_core(now);
+    while (Calls::Open* const open = calls_.next_ready(now))
+      is_command(open->call.kind) ? submissions_.take(*open) : query(*open);
+    if (std::optional<protocol::Input> batch = submissions_.send(now)) return batch;
+  }
   if (std::exchange(is_turn_new_, false)) requests_.begin_turn(node_.runtime.now());
   if (auto event = requests_.next_event()) return *std::move(event);
   return std::nullopt;
+}
+
+/// Makes an attempt for a query of an ordered client.
+void ClientSubsystem::query(Calls::Open& open) {
+  auto done = [this, id = open.call.id](std::error_code error, Applied result) {
+    Calls::Open* const own = calls_.find(id);
+    if (own == nullptr) return;
+    error ? calls_.fail(*own, error, node_.runtime.now()) : calls_.end(*own, {}, std::move(result));
+  };
+  const Call& call = open.call;
+  const Consistency consistency = call.kind == Call::Kind::local_query ? Consistency::local : Consistency::linearizable;
+  open.refusal = errc::not_caught_up;
+  take(QueryRequest{std::string(call.data.view()), consistency, open.deadline,
+                    detail::make_completion<std::error_code, Applied>(std::move(done)), call.max_age});
 }
 
 // What the protocol decides.
@@ -95,9 +116,7 @@ void ClientSubsystem::on_step(Step& step) {
 void ClientSubsystem::on_action(protocol::Action& action) {
   std::visit(base::Overloaded{
                  [this](protocol::AppendBatch& batch) { append(std::move(batch)); },
-                 [this](protocol::ReadCommit& read) { read_commit(read.timeout); },
-                 [this](protocol::CallsApplied& calls) { settled_.push_back(std::move(calls)); },
-                 [this](protocol::CallFailed& call) { submissions_.end(call.ticket, call.error); },
+                 [this](protocol::BatchAnswered& answer) { submissions_.on_answer(answer); },
                  [this](protocol::HandOver& order) {
                    hand_over(order.successor, kNever, detail::make_completion<std::error_code>([](std::error_code) {}));
                  },
@@ -110,17 +129,10 @@ void ClientSubsystem::on_action(protocol::Action& action) {
 }
 
 void ClientSubsystem::append(protocol::AppendBatch batch) {
-  requests_.take({std::move(batch.entries), [this, id = batch.batch](std::error_code error) {
-                    node_.events.post(protocol::BatchAppended{id, error});
-                  }});
-}
-
-void ClientSubsystem::read_commit(Duration timeout) {
-  auto done = detail::make_completion<std::error_code, LogIndex>([this](std::error_code error, LogIndex index) {
-    node_.events.post(protocol::CommitRead{error, index});
-  });
-  const TimePoint deadline = node_.runtime.now() + timeout;
-  requests_.take(Request(ReadIndexRequest{Consistency::linearizable, deadline, std::move(done)}));
+  const auto on_appended = [this, sender = batch.sender, number = batch.number](std::error_code error) {
+    node_.events.post(protocol::BatchAppended{sender, number, error});
+  };
+  requests_.take(SubmittedBatch{std::move(batch.entries), on_appended});
 }
 
 void ClientSubsystem::confirm_state(const ConfirmState& question) {
@@ -162,8 +174,14 @@ void ClientSubsystem::on_verified(protocol::Verified verified) {
 void ClientSubsystem::on_notice(Notice& notice) {
   if (auto* applied = std::get_if<StateAdvanced>(&notice)) {
     base::borrow(applied_).push_back(std::move(*applied));
-  } else if (auto* query = std::get_if<QueryAnswered>(&notice)) {
-    pending_.on_query_answered(query->id, std::move(query->answer), query->seen);
+  } else if (auto* settled = std::get_if<CommandsSettled>(&notice)) {
+    submissions_.on_settled(*settled);
+  } else if (std::holds_alternative<StateRestored>(notice)) {
+    submissions_.on_restored();
+  } else if (std::holds_alternative<CallsCancelled>(notice)) {
+    pending_.drop_cancelled();
+  } else if (auto* answered = std::get_if<QueryAnswered>(&notice)) {
+    pending_.on_query_answered(answered->id, std::move(answered->answer), answered->seen);
   } else if (const auto* backup = std::get_if<BackupOpened>(&notice)) {
     const auto& snapshot = backup->snapshot;
     pending_.on_backup_opened(backup->id,
@@ -174,19 +192,14 @@ void ClientSubsystem::on_notice(Notice& notice) {
 }
 
 void ClientSubsystem::end_round() {
-  answer_commands();
+  answer_applied();
+  node_.callers.answer();
   requests_.end_round();
 }
 
-void ClientSubsystem::answer_commands() {
-  if (applied_.empty() && settled_.empty()) return;
+void ClientSubsystem::answer_applied() {
+  if (applied_.empty()) return;
   const TimePoint now = node_.runtime.now();
-  for (protocol::CallsApplied& calls : std::exchange(settled_, {})) {
-    for (protocol::Settled& call : calls.results) {
-      node_.reporter.metrics().commit_times.add(now -
-                                                submissions_.end(call.ticket, call.error, std::move(call.result)));
-    }
-  }
   std::vector<StateAdvanced> all = std::exchange(applied_, {});
   for (StateAdvanced& applied : all) {
     applied.runs.empty() ? pending_.on_entries_skipped(applied.last) : answer_proposals(applied, now);
@@ -212,10 +225,11 @@ void ClientSubsystem::answer_proposals(StateAdvanced& applied, TimePoint now) {
 }
 
 void ClientSubsystem::end_all(std::error_code harmless) {
-  answer_commands();  // these are applied, although their round did not end
+  answer_applied();  // these are applied, although their round did not end
   for (auto& [number, change] : std::exchange(changes_, {})) end_with(change.done, harmless);
   requests_.end_all(harmless);
-  submissions_.end_all(node_.protocol.forwarding(), harmless);
+  submissions_.end_all(harmless);
+  node_.callers.answer();
   for (auto& [number, done] : std::exchange(verifications_, {})) end_with(done, harmless);
 }
 

@@ -48,7 +48,7 @@ void RoutedClients::send(SimulatedHost& through, GroupId group) {
 
 void RoutedClients::send_in_order() {
   if (ordered_group_ == GroupId{} || order_random_.below(4) != 0) return;
-  std::optional<CheckedSequencer>& client = ordered_.ordered;
+  std::optional<CheckedClient>& client = ordered_.ordered;
   const bool is_alive = client && ordered_at_->cluster() != nullptr && ordered_at_->lives() == ordered_life_;
   if (!is_alive || client->has_failed() || order_random_.below(16) == 0) {
     if (is_alive) client->close();
@@ -57,7 +57,7 @@ void RoutedClients::send_in_order() {
     ordered_life_ = ordered_at_->lives();
     if (ordered_at_->cluster() == nullptr) return;
     routing::Router& router = ordered_at_->cluster()->router_of(ordered_group_);
-    client.emplace(router.sequencer(ordered_group_, std::chrono::seconds(3)), [this](std::string sentence) {
+    client.emplace(router.ordered_client(ordered_group_, std::chrono::seconds(3)), [this](std::string sentence) {
       // A client cannot know that its group has gone back.
       if (fleet_.site.watch(ordered_group_).has_one_history()) fleet_.stage.fail("iU9", std::move(sentence));
     });

@@ -1,7 +1,7 @@
 // RoutedClients: send the commands and queries of a service to the routers of the hosts.
 #pragma once
 
-#include "checks/checked_sequencer.hpp"
+#include "checks/checked_client.hpp"
 #include "placed/fleet.hpp"
 
 #include <libraft/export.hpp>
@@ -34,7 +34,7 @@ class LIBRAFT_EXPORT RoutedClients {
   struct Client {
     std::unique_ptr<ServiceClient> own;  ///< null: the functions of the Service draw the requests
     bool waits = false;
-    std::optional<CheckedSequencer> ordered = {};
+    std::optional<CheckedClient> ordered = {};
   };
   struct Request {
     GroupId group;

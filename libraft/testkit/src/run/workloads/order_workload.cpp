@@ -35,8 +35,7 @@ void OrderWorkload::begin() {
 void OrderWorkload::on_delivered(const Message& message) {
   if (first_command_ || message.route.from != node_ || message.note.empty()) return;
   if (!run_.settings.faults.contains(Fault::duplication)) return;
-  const std::vector<rpc::Rpc> rpcs = codec::unpack(message).rpcs;
-  if (std::any_of(rpcs.begin(), rpcs.end(), forwards_first_command)) first_command_ = message;
+  if (forwards_first_command(codec::unpack(message).rpc)) first_command_ = message;
 }
 
 /// The short pauses put the calls into different messages, which can overtake each other.
@@ -57,7 +56,7 @@ bool OrderWorkload::renew_client() {
   node_ = any_node();
   if (!run_.cluster.is_up(node_)) return false;
   life_ = run_.cluster.lives(node_);
-  client_.emplace(node_of(simulation(), node_).sequencer(run_.settings.clients.timeout),
+  client_.emplace(node_of(simulation(), node_).ordered_client(run_.settings.clients.timeout),
                   std::bind_front(run_.find, "iU9"));
   return true;
 }

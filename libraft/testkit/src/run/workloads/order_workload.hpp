@@ -2,7 +2,7 @@
 // new one begins. If the network repeats messages, the first command of a closed client arrives once more.
 #pragma once
 
-#include "checks/checked_sequencer.hpp"
+#include "checks/checked_client.hpp"
 #include "run/clients.hpp"
 #include "run/workloads/workload.hpp"
 
@@ -26,7 +26,7 @@ class OrderWorkload final : public Workload {
   void send(std::uint64_t count);
 
   Clients& clients_;
-  std::optional<CheckedSequencer> client_;
+  std::optional<CheckedClient> client_;
   NodeId node_;
   std::uint64_t life_ = 0;                // of that node
   std::optional<Message> first_command_;  // of a client, on its way to the leader

@@ -1,10 +1,10 @@
-// CheckedSequencer: makes the calls of an ordered client, and checks their results. SessionCheck checks the executions.
+// CheckedClient: makes the calls of an ordered client, and checks their results. SessionCheck checks the executions.
 //
 //   iU9  the results come in the order of the calls. A command follows all earlier requests in the log, a query sees
 //        what they have seen, and nothing succeeds after a command that was refused
 #pragma once
 
-#include "node/client/sequencer.hpp"
+#include "node/calls/callers.hpp"
 #include "simulation/watcher.hpp"
 
 #include <cstdint>
@@ -16,16 +16,16 @@
 
 namespace libraft::testkit {
 
-class CheckedSequencer {
+class CheckedClient {
  public:
   using Done = std::function<void(std::error_code, const Applied&)>;
 
-  CheckedSequencer(std::shared_ptr<node::Sequencer> sequencer, std::function<void(std::string)> on_violation)
-      : sequencer_(std::move(sequencer)), results_(std::make_shared<Results>(Results{std::move(on_violation)})) {}
+  CheckedClient(std::shared_ptr<node::ClientHandle> handle, std::function<void(std::string)> on_violation)
+      : handle_(std::move(handle)), results_(std::make_shared<Results>(Results{std::move(on_violation)})) {}
 
   void send(const Operation& operation, Done done);
   /// The node or host must still be in the same life.
-  void close() { sequencer_->close(); }
+  void close() { handle_->close(); }
   [[nodiscard]] std::uint64_t open() const { return calls_ - results_->count; }
   [[nodiscard]] bool has_failed() const { return results_->has_failed; }
 
@@ -42,7 +42,7 @@ class CheckedSequencer {
     [[nodiscard]] const char* take(std::uint64_t call, bool is_write, std::error_code error, LogIndex index);
   };
 
-  std::shared_ptr<node::Sequencer> sequencer_;
+  std::shared_ptr<node::ClientHandle> handle_;
   std::shared_ptr<Results> results_;
   std::uint64_t calls_ = 0;
 };

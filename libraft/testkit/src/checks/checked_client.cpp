@@ -1,4 +1,4 @@
-#include "checks/checked_sequencer.hpp"
+#include "checks/checked_client.hpp"
 
 #include <fmt/format.h>
 
@@ -6,7 +6,7 @@
 
 namespace libraft::testkit {
 
-void CheckedSequencer::send(const Operation& operation, Done done) {
+void CheckedClient::send(const Operation& operation, Done done) {
   const bool is_write = operation.kind == Operation::Kind::write;
   auto judge = detail::make_completion<std::error_code, Applied>(
       [results = results_, call = ++calls_, id = operation.id, is_write, pass_on = std::move(done)](
@@ -15,13 +15,13 @@ void CheckedSequencer::send(const Operation& operation, Done done) {
           results->on_violation(fmt::format("operation {} of an ordered client {}", id, problem));
         pass_on(error, applied);
       });
-  if (is_write) return sequencer_->submit(operation.command, std::move(judge));
+  if (is_write) return handle_->submit(operation.command, std::move(judge));
   ReadOptions options;
   if (!operation.is_linearizable) options.consistency = Consistency::local;
-  sequencer_->query(operation.query, options, std::move(judge));
+  handle_->query(operation.query, options, std::move(judge));
 }
 
-const char* CheckedSequencer::Results::take(std::uint64_t call, bool is_write, std::error_code error, LogIndex index) {
+const char* CheckedClient::Results::take(std::uint64_t call, bool is_write, std::error_code error, LogIndex index) {
   if (call != ++count) return "ends before an earlier one";
   if (error == errc::out_of_order) return "is not repeated";
   if (error == errc::earlier_command_failed && !has_failed) return "is refused, but no earlier one has failed";

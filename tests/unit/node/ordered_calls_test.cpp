@@ -1,11 +1,11 @@
 // Ordered clients on nodes in virtual time.
-#include "node/client/sequencer.hpp"
 #include "filtered_transport.hpp"
+#include "node/calls/callers.hpp"
 #include "support/catch.hpp"
 
 #include <algorithm>
 
-namespace libraft::test::sequencer {
+namespace libraft::test::ordered_calls {
 namespace {
 
 using Texts = std::vector<std::string>;
@@ -25,7 +25,7 @@ struct OrderWorld : NodeWorld {
     create_and_start_all();
     home = &follower_of(elect());
     pass(1s);
-    client = home->node->sequencer(10s);
+    client = home->node->ordered_client(10s);
   }
   ~OrderWorld() {
     for (const std::uint64_t id : {1u, 2u, 3u}) (*this)[id].crash();
@@ -55,7 +55,7 @@ struct OrderWorld : NodeWorld {
   bool has_begun = false;  ///< the first command needs a read index
   int losses = 0;          ///< of the next messages with commands for the leader
   Member* home = nullptr;
-  std::shared_ptr<node::Sequencer> client;
+  std::shared_ptr<node::ClientHandle> client;
   std::size_t calls = 0;
   Texts ended;
 };
@@ -117,7 +117,7 @@ TEST_CASE_METHOD(OrderWorld, "an unknown outcome ends an ordered client") {
 
 TEST_CASE_METHOD(OrderWorld, "an ordered client with more calls than its window keeps them in order across elections") {
   Texts commands;
-  while (commands.size() < node::Sequencer::kInFlightMax + 100) commands.push_back(std::to_string(commands.size() + 1));
+  while (commands.size() < node::Calls::kInFlightMax + 100) commands.push_back(std::to_string(commands.size() + 1));
   submit(commands);
   Member& first = elect();
   first.runtime->run_all();
@@ -143,12 +143,12 @@ TEST_CASE("a new ordered client works on a node that has missed the expiry of se
   OrderWorld world([](NodeOptions& options) { options.sessions_max = 1; });
   world.home->crash();
   for (const char* const id : {"x", "y", "z"}) {
-    world.elect().node->sequencer(10s)->submit(Bytes(id), world.note());
+    world.elect().node->ordered_client(10s)->submit(Bytes(id), world.note());
     CHECK(world.results().size() == 1);
   }
   world.create_and_start(*world.home);
   world.home->runtime->run_all();
-  world.client = world.home->node->sequencer(10s);
+  world.client = world.home->node->ordered_client(10s);
   world.submit({"a", "b"});
   CHECK(world.results() == Texts{"4", "5"});
 }
@@ -156,9 +156,9 @@ TEST_CASE("a new ordered client works on a node that has missed the expiry of se
 TEST_CASE("ordered clients wait while the queues of their node are full, and each command takes one entry") {
   OrderWorld world([](NodeOptions& options) { options.inbox_messages_max = 8; });
   const LogIndex before = world.home->status().log_last.index;
-  std::vector<std::shared_ptr<node::Sequencer>> clients;
+  std::vector<std::shared_ptr<node::ClientHandle>> clients;
   while (clients.size() < 30) {
-    const auto& client = clients.emplace_back(world.home->node->sequencer(10s));
+    const auto& client = clients.emplace_back(world.home->node->ordered_client(10s));
     for (const char* const command : {"a", "b", "c"}) client->submit(Bytes(command), world.note());
     client->query("", {}, world.note());
   }
@@ -207,7 +207,7 @@ TEST_CASE_METHOD(OrderWorld, "a closed client and an earlier start of a node rel
   pass(1s);
   CHECK(sessions() == 1);  // that of the node, which has submitted the release
   for (int start = 0; start < 12; ++start) {
-    home->node->sequencer(10s)->submit(Bytes("c"), note());
+    home->node->ordered_client(10s)->submit(Bytes("c"), note());
     CHECK(results() == Texts{std::to_string(3 + start)});
     pass(1s);
     CHECK(sessions() == (start == 0 ? 2 : 1));
@@ -253,4 +253,4 @@ TEST_CASE("the leader releases the replies of a dead caller, if they are a minut
   CHECK(entries_of_command_after(60s) == 1);
 }
 
-}  // namespace libraft::test::sequencer
+}  // namespace libraft::test::ordered_calls
