@@ -26,7 +26,7 @@ void ReplyCache::add(const protocol::Envelope& envelope, const Applied& result, 
   if (!is_spared && result.reply.size() > bytes_max_ / 4) return erase(envelope);  // it would displace too many others
   Kept kept{envelope.stamp.sequence, result, 0, stores_digest};
   // The reply of a client stays for long, and may be a slice of a large message.
-  if (envelope.is_named()) kept.result.reply = Bytes(result.reply.view());
+  if (envelope.is_named()) kept.result.reply = result.reply.empty() ? Bytes() : Bytes(result.reply.view());
   if (envelope.has_client()) kept.digest = digest_of_command(envelope);
   Replies& replies = insert(envelope.session, std::move(kept));
   if (envelope.has_client()) {
