@@ -197,7 +197,7 @@ Result<Applied> GroupHost::submit(GroupId group, TextOrBytes command, SubmitOpti
 }
 
 OrderedClient GroupHost::ordered_client(GroupId group, Duration timeout) const {
-  return impl_->clients->client(impl_->cluster.router_of(group).sequencer(group, timeout), handler_queue(group));
+  return impl_->clients->client(impl_->cluster.router_of(group).ordered_client(group, timeout), handler_queue(group));
 }
 
 Result<Applied> GroupHost::query(GroupId group, TextOrBytes request, ReadOptions options) const {
