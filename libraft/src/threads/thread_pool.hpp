@@ -2,7 +2,7 @@
 //
 // Waking another thread takes longer than most of their work. So a thread goes on with the work that it has caused: it
 // reads a message, makes the step of the protocol, writes the log and sends the answer. Other threads rest, until one
-// blocks and there is work for them (docs/decisions/0019 and 0021).
+// blocks and there is work for them (docs/decisions/0021).
 #pragma once
 
 #include "platform/alarm.hpp"

@@ -1,7 +1,7 @@
 // HostWatch: judges the hosts by the heartbeats of the placement group, on its leader.
 //
 // A dead host is replaced as after the store timeouts of PD and CockroachDB. That only moves replicas, so a wrong
-// judgement costs work, and never data (docs/decisions/0057).
+// judgement costs work, and never data (docs/decisions/0048).
 #pragma once
 
 #include "placement/planner/planner.hpp"
