@@ -236,7 +236,7 @@ simulate() {
 }
 
 # Each of these has shown a fault that no other test reaches.
-fixed_seeds=(999301086 999{101234,400841,401863,700153}' --hosts'
+fixed_seeds=(999301086 999{101234,400841,401863,700153,702189}' --hosts'
   '999500042 --placement --faults operator.copy,operator.recover,process.crash,network.isolation')
 
 # The default mix, faults that it lacks or seldom combines, and hosts.

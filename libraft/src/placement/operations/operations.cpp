@@ -182,6 +182,9 @@ class Advance {
     }
     if (host->state == HostEntry::State::draining) {
       removal.has_begun = true;
+      // It may lead a group, which then does not move, because the host cannot read the map (decision 70).
+      if (!base::has_place(host->address) && !left.empty())
+        progress.waits_for += ". It has no address. If it runs, add it with its address, and then remove it again";
       // A host may have lowered its budget since.
       if (const auto lack = lack_of_room(map_, map_.groups.demand(), id); lack && !left.empty())
         progress.waits_for += fmt::format(". Without it, {}. To end the removal, add it again", lack->reason);

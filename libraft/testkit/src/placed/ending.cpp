@@ -1,5 +1,6 @@
 #include "placed/ending.hpp"
 
+#include "base/peer_address.hpp"
 #include "placed/operator/drill.hpp"
 #include "routing/replicas.hpp"
 
@@ -66,6 +67,16 @@ void Ending::run() {
   for (const NodeId id : calls_.added) {
     if (!calls_.removed.contains(id) && !calls_.complete(calls_.addition_of(id)))
       stage_.fail("iM5", fmt::format("host {} is refused", id.value));
+  }
+  // A removal gives this advice for a running host that a recovery has left without an address.
+  for (const NodeId id : calls_.removed) {
+    const auto lacks_address = [id](const placement::ClusterMap& map) {
+      const placement::HostEntry* const host = map.find(id);
+      return host != nullptr && host->state != placement::HostEntry::State::removed && !base::has_place(host->address);
+    };
+    const SimulatedHost* const leader = placement_leader();
+    if (leader != nullptr && fleet_.host(id).is_member() && leader->cluster()->placer().map().read(lacks_address))
+      calls_.complete(calls_.addition_of(id), id);
   }
   if (may_lack_quorums || is_bootstrap_blocked(needs_.foreign_groups)) recover_groups();
   complete_operations();
