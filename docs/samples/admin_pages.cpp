@@ -37,7 +37,8 @@ std::unique_ptr<libraft::RaftNode> start_node(const libraft::LocalNetwork& netwo
 void answer(const libraft::AdminPages& pages, const httplib::Request& request, httplib::Response& response) {
   const std::size_t mark = request.target.find('?');
   const std::string query = mark == std::string::npos ? "" : request.target.substr(mark + 1);
-  const auto reply = pages.respond(request.method, request.path, query, request.body);
+  const std::string origin = request.get_header_value("Origin");  // lets the live view of other members read the reply
+  const auto reply = pages.respond(request.method, request.path, query, request.body, false, origin);
   response.status = reply.status;
   response.set_content(reply.body, reply.content_type);
   for (const auto& [name, value] : reply.headers) response.set_header(name, value);

@@ -32,7 +32,6 @@ namespace libraft {
 namespace {
 
 using admin::health_reply;
-using admin::readable_by_pages;
 using admin::text_reply;
 using http::error_reply;
 using http::HttpReply;
@@ -86,6 +85,15 @@ class AdminPages::Impl {
     });
   }
 
+  /// Returns true if the pages of a member have this name or address.
+  [[nodiscard]] bool is_member(std::string_view name) const {
+    const Status status = node_.status();
+    const Configuration& members = status.configuration;
+    return std::ranges::any_of(
+        std::array{&members.voters, &members.outgoing_voters, &members.learners, &status.moved},
+        [&](const std::vector<Peer>* peers) { return admin::is_name_of_member(name, *peers, options_); });
+  }
+
   [[nodiscard]] http::HttpServer& open_server(http::HttpServerOptions options) {
     return server_.emplace(std::move(options));
   }
@@ -104,8 +112,12 @@ class AdminPages::Impl {
     return std::nullopt;
   }
   [[nodiscard]] bool may_change(const HttpRequest& request) const { return admin::may_change(options_, request); }
-  [[nodiscard]] HttpReply metrics(const HttpRequest&) const {
-    return admin::metrics_reply(admin::metrics_text(node_.status(), node_.metrics(), labels_));
+  [[nodiscard]] HttpReply for_live_view(const HttpRequest& request, HttpReply reply) const {
+    return admin::readable_by_live_view(std::move(reply), request,
+                                        [this](std::string_view name) { return is_member(name); });
+  }
+  [[nodiscard]] HttpReply metrics(const HttpRequest& request) const {
+    return for_live_view(request, admin::metrics_reply(admin::metrics_text(node_.status(), node_.metrics(), labels_)));
   }
   [[nodiscard]] HttpReply livez(const HttpRequest& request) const {
     return health_reply("livez", admin::live_checks(node_.status()), admin::is_verbose(request));
@@ -124,17 +136,17 @@ class AdminPages::Impl {
         return error_reply(400, "bad_entry", "The entry must be a number from 1 on.");
       }
     }
-    return readable_by_pages(text_reply(200, admin::explain(node_.status(), labels_, entry)));
+    return for_live_view(request, text_reply(200, admin::explain(node_.status(), labels_, entry)));
   }
-  [[nodiscard]] HttpReply status(const HttpRequest&) const {
+  [[nodiscard]] HttpReply status(const HttpRequest& request) const {
     const Status status = node_.status();
     if (status.state == NodeState::created || status.state == NodeState::starting) {  // the status is empty until then
       if (status.impairment == Impairment::no_space)
         return error_reply(503, "starting", "This node cannot start, because its volume is full. It waits for room.");
       return error_reply(503, "starting", "This node is still reading its data. Retry in a moment.");
     }
-    return readable_by_pages(
-        http::json_reply(200, admin::status_json(status, node_.metrics(), labels_, options_.url_of)));
+    return for_live_view(request,
+                         http::json_reply(200, admin::status_json(status, node_.metrics(), labels_, options_.url_of)));
   }
   [[nodiscard]] HttpReply ui(const HttpRequest& request) const {
     std::string page(live_view_page());
@@ -246,11 +258,16 @@ AdminPages::AdminPages(RaftNode& node, AdminOptions options)
 AdminPages::~AdminPages() = default;
 
 HttpReply AdminPages::respond(std::string_view method, std::string_view path, std::string_view query,
-                              std::string_view body, bool is_local) const {
+                              std::string_view body, bool is_local, std::string_view origin) const {
   if (method == "HEAD") method = "GET";
   auto parameters = http::parse_query(query);
   if (!parameters) return error_reply(400, "bad_query", "The query is malformed.");
-  return answer({method, path, *std::move(parameters), body, is_local});
+  return answer({.method = method,
+                 .path = path,
+                 .query = *std::move(parameters),
+                 .body = body,
+                 .is_local = is_local,
+                 .origin = origin});
 }
 
 HttpReply AdminPages::answer(const HttpRequest& request) const {
@@ -283,6 +300,7 @@ void AdminPages::install(http::HttpServer& server) const {
   route_all(
       server, [this](const HttpRequest& request) { return answer(request); },
       [this](const HttpRequest& request, http::HttpAnswer done) { probe(request, std::move(done)); });
+  server.set_own_names([this](std::string_view name) { return impl_->is_member(name); });
 }
 
 HttpReply redirect_to_live_view() {

@@ -52,7 +52,7 @@ class HostPages::Impl {
     if (request.method != "GET") return admin::no_page_reply(true);
     if (path == "/ui") return admin::html_reply(std::string(admin::host_view_page()));
     const HostSummary summary = host_.summary();
-    if (path == "/metrics") return admin::metrics_reply(admin::metrics_text(summary, labels_));
+    if (path == "/metrics") return for_live_view(request, admin::metrics_reply(admin::metrics_text(summary, labels_)));
     // A restart or a load balancer would hit all groups, so a single one decides nothing.
     const auto are_all = [&summary](std::size_t groups) { return groups == summary.groups && groups != 0; };
     if (summary.is_stuck)
@@ -84,6 +84,15 @@ class HostPages::Impl {
     group->pages.probe(request, [group, done = std::move(done)](Reply reply) { done(std::move(reply)); });
   }
 
+  /// Returns true if the pages of a host of this cluster have this name or address.
+  [[nodiscard]] bool is_member(std::string_view name) const {
+    if (admin::is_name_of_member(name, host_.members(), options_)) return true;  // a summary visits all groups
+    std::vector<Peer> hosts;
+    const HostSummary summary = host_.summary();
+    for (const auto& [id, address] : summary.hosts) hosts.push_back({id, address});
+    return admin::is_name_of_member(name, hosts, options_);
+  }
+
   [[nodiscard]] http::HttpServer& open_server(http::HttpServerOptions options) {
     return server_.emplace(std::move(options));
   }
@@ -110,6 +119,11 @@ class HostPages::Impl {
   [[nodiscard]] static AdminOptions with_logger_of(const GroupHost& host, AdminOptions options) {
     if (!options.audit_logger) options.audit_logger = host.logger();
     return admin::with_defaults(std::move(options));
+  }
+
+  [[nodiscard]] Reply for_live_view(const Request& request, Reply reply) const {
+    return admin::readable_by_live_view(std::move(reply), request,
+                                        [this](std::string_view name) { return is_member(name); });
   }
 
   [[nodiscard]] static GroupId group_of(const Request& request) {
@@ -191,8 +205,8 @@ class HostPages::Impl {
     if (!limit || !after) return http::error_reply(400, "bad_query", "The limit and after must be whole numbers.");
     const admin::HostJson json(host_, labels_, options_.url_of);
     if (request.path == kReplicasPath) return http::json_reply(200, json.replicas({*after}));
-    return admin::readable_by_pages(
-        http::json_reply(200, request.path == kSummaryPath ? json.summary({*after}, *limit) : json.overview()));
+    return for_live_view(request, http::json_reply(200, request.path == kSummaryPath ? json.summary({*after}, *limit)
+                                                                                     : json.overview()));
   }
 
   GroupHost& host_;
@@ -209,10 +223,15 @@ HostPages::HostPages(GroupHost& host, AdminOptions options) : impl_(std::make_un
 HostPages::~HostPages() = default;
 
 http::HttpReply HostPages::respond(std::string_view method, std::string_view path, std::string_view query,
-                                   std::string_view body, bool is_local) const {
+                                   std::string_view body, bool is_local, std::string_view origin) const {
   auto parameters = http::parse_query(query);
   if (!parameters) return http::error_reply(400, "bad_query", "The query is malformed.");
-  return impl_->answer({method == "HEAD" ? "GET" : method, path, *std::move(parameters), body, is_local});
+  return impl_->answer({.method = method == "HEAD" ? "GET" : method,
+                        .path = path,
+                        .query = *std::move(parameters),
+                        .body = body,
+                        .is_local = is_local,
+                        .origin = origin});
 }
 
 void HostPages::install(http::HttpServer& server) const {
@@ -223,6 +242,7 @@ void HostPages::install(http::HttpServer& server) const {
     impl->probe(request, std::move(done));
   };
   AdminPages::route_all(server, handler, probe);
+  server.set_own_names([impl = impl_.get()](std::string_view name) { return impl->is_member(name); });
   // The pages refuse the changes themselves, so that the audit log has the attempt.
   const auto route = [&](const char* method, std::string_view path) {
     server.route(method, std::string(path), handler);

@@ -5,6 +5,7 @@
 
 #include <libraft/http/typed_input.hpp>
 
+#include <algorithm>
 #include <charconv>
 #include <cstdint>
 #include <utility>
@@ -26,6 +27,21 @@ std::string with_port_plus(std::int64_t offset, std::string_view place) {
   return url->authority();
 }
 
+/// Returns the host of a URL, without a dot at its end. Behind a proxy, the URL of a member may have a path.
+std::optional<std::string> name_in(std::string_view text) {
+  const std::size_t scheme = text.find("://");
+  if (scheme == std::string_view::npos) return std::nullopt;
+  std::string why;
+  std::optional<http::NodeUrl> url = http::parse_node_url(text.substr(0, text.find('/', scheme + 3)), why);
+  if (url && url->host.ends_with('.')) url->host.pop_back();
+  return url ? std::optional(std::move(url->host)) : std::nullopt;
+}
+
+bool is_loopback_name(std::string_view name) {
+  return name == "localhost" || name.ends_with(".localhost") || name == "::1" ||
+         (name.starts_with("127.") && http::is_ip_address(name));
+}
+
 }  // namespace
 
 HttpReply text_reply(int status, std::string text) {
@@ -43,8 +59,16 @@ HttpReply html_reply(std::string page) {
   return reply;
 }
 
-HttpReply readable_by_pages(HttpReply reply) {
-  reply.headers.emplace_back("Access-Control-Allow-Origin", "*");
+bool is_name_of_member(std::string_view name, const std::vector<Peer>& members, const AdminOptions& options) {
+  return std::ranges::any_of(members, [&](const Peer& member) { return name_in(options.url_of(member)) == name; });
+}
+
+HttpReply readable_by_live_view(HttpReply reply, const HttpRequest& request,
+                                const std::function<bool(std::string_view)>& is_member) {
+  reply.headers.emplace_back("Vary", "Origin");
+  const std::optional<std::string> name = name_in(request.origin);
+  if (name && (request.is_origin_known || is_loopback_name(*name) || is_member(*name)))
+    reply.headers.emplace_back("Access-Control-Allow-Origin", request.origin);
   return reply;
 }
 
@@ -68,7 +92,7 @@ bool is_probe(std::string_view path) {
 }
 
 HttpReply metrics_reply(std::string text) {
-  HttpReply reply = readable_by_pages(text_reply(200, std::move(text)));
+  HttpReply reply = text_reply(200, std::move(text));
   reply.content_type = "text/plain; version=0.0.4; charset=utf-8";
   return reply;
 }

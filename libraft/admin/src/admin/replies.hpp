@@ -7,6 +7,7 @@
 #include <libraft/http/http_server.hpp>
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,8 +19,13 @@ namespace libraft::admin {
 /// The page may run its own script and style, and load nothing but data.
 [[nodiscard]] http::HttpReply html_reply(std::string page);
 [[nodiscard]] std::string_view host_view_page();
-/// Lets pages that come from other servers read the reply, because the live view asks all nodes.
-[[nodiscard]] http::HttpReply readable_by_pages(http::HttpReply reply);
+/// Returns true if the pages of one of `members` have this name or address.
+[[nodiscard]] bool is_name_of_member(std::string_view name, const std::vector<Peer>& members,
+                                     const AdminOptions& options);
+/// Lets the page that has sent `request` read the reply, if it can be a live view: that asks all members, from the
+/// origin of one.
+[[nodiscard]] http::HttpReply readable_by_live_view(http::HttpReply reply, const http::HttpRequest& request,
+                                                    const std::function<bool(std::string_view)>& is_member);
 /// Looks like the answers of Kubernetes, because people and tools know them.
 [[nodiscard]] http::HttpReply health_reply(std::string_view name, const std::vector<Check>& checks, bool is_verbose);
 [[nodiscard]] bool is_verbose(const http::HttpRequest& request);

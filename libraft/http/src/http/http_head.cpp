@@ -140,6 +140,10 @@ class HeadReader {
       host_ = value;
     } else if (is_equal(name, "origin")) {
       origin_ = value.empty() ? "null" : value;
+      head_.is_from_browser = true;
+    } else if (is_equal(name, "accept-language") || is_equal(name, "referer") || is_equal(name, "sec-fetch-site")) {
+      // A page can suppress the other headers, but it can only change the value of Accept-Language.
+      head_.is_from_browser = true;
     } else if (is_equal(name, "expect")) {
       head_.expects_continue = !is_old_ && is_equal(value, "100-continue");
     } else if (is_equal(name, "connection")) {

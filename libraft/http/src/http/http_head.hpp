@@ -24,6 +24,7 @@ struct HttpHead {
   bool has_content_encoding = false;
   bool expects_continue = false;           ///< the client sends the body after "100 Continue"
   bool may_be_forged = false;              ///< see may_be_forged()
+  bool is_from_browser = false;            ///< it has a header that only browsers send
   bool is_last = false;                    ///< the client wants no further request on this connection
   const ClientIdentity* client = nullptr;  ///< who has sent it; the connection sets this for the handler
   std::weak_ptr<const void> connection;    ///< see HttpRequest::connection

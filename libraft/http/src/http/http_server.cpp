@@ -248,12 +248,13 @@ std::shared_ptr<Connection> Listener::make_room_in_reserve() {
 /// With TLS, a browser has checked the name of the server. Its changes have an Origin, which the connection has
 /// checked.
 void Listener::handle(const HttpHead& head, std::string_view body, bool is_local, HttpAnswer answer) {
-  if (!tls_ && is_foreign_host(head.host, options_.allowed_origins) && router_.may_show_data(head)) {
+  const std::string name = name_in_host(head.host);
+  if (!tls_ && is_foreign_name(name, options_.allowed_origins) && router_.may_leak(head, name)) {
     return answer(error_reply(403, "unknown_host",
                               "This server does not know the name in the header Host, which may belong to another "
                               "site. Use its IP address, or add that name to its allowed origins."));
   }
-  router_.handle(head, body, is_local, std::move(answer));
+  router_.handle(head, body, is_local, is_origin_known(head, options_.allowed_origins), std::move(answer));
 }
 
 bool Listener::is_crowded() const {
@@ -312,6 +313,10 @@ void HttpServer::allow_read_only(std::string method, std::string path) {
   impl_->router.allow_read_only(std::move(method), std::move(path));
 }
 
+void HttpServer::set_own_names(std::function<bool(std::string_view)> is_own) {
+  impl_->router.set_own_names(std::move(is_own));
+}
+
 std::error_code HttpServer::start() {
   impl_->problem.clear();
   const HttpServerOptions& options = impl_->options;
@@ -337,8 +342,10 @@ std::error_code HttpServer::start() {
     return thrown.code();
   }
   error = listener->listen(address);
-  if (!error) impl_->listener = std::move(listener);
-  return error;
+  if (error) return error;
+  impl_->listener = std::move(listener);
+  impl_->fork = {};  // a daemon may have made the server before it forked
+  return {};
 }
 
 std::string HttpServer::error_detail() const {

@@ -31,10 +31,22 @@ bool is_allowed_origin(std::string_view origin, const std::vector<NodeUrl>& allo
   return url && std::find(allowed.begin(), allowed.end(), *url) != allowed.end();
 }
 
-bool is_foreign_host(std::string_view host, const std::vector<NodeUrl>& allowed) {
-  if (host.starts_with('[')) return false;
-  std::string name = in_lower_case(host.substr(0, host.find(':')));
+bool is_origin_known(const HttpHead& head, const std::vector<NodeUrl>& allowed) {
+  if (head.origin.empty()) return false;
+  std::string ignored;
+  const auto url = parse_node_url(head.origin, ignored);
+  return url && (std::ranges::find(allowed, *url) != allowed.end() ||
+                 name_in_host(url->authority()) == name_in_host(head.host));
+}
+
+std::string name_in_host(std::string_view host) {
+  std::string name =
+      in_lower_case(host.starts_with('[') ? host.substr(1, host.find(']') - 1) : host.substr(0, host.find(':')));
   if (name.ends_with('.')) name.pop_back();
+  return name;
+}
+
+bool is_foreign_name(const std::string& name, const std::vector<NodeUrl>& allowed) {
   if (!name.contains('.') || name.ends_with(".localhost") || is_ip_address(name)) return false;
   return std::ranges::none_of(allowed,
                               [&name](const NodeUrl& url) { return url.host == name || url.host == name + '.'; });

@@ -44,11 +44,17 @@ bool Router::has_priority(const HttpHead& head) const {
   return method != path->second.end() && method->second.has_priority;
 }
 
-bool Router::may_show_data(const HttpHead& head) const {
-  return method_of(head) == "GET" && !read_only_.contains({"GET", std::string(split_target(head.target).path)});
+bool Router::may_leak(const HttpHead& head, std::string_view name) const {
+  if (method_of(head) != "GET") return false;
+  const std::string_view path = split_target(head.target).path;
+  if (!read_only_.contains({"GET", std::string(path)})) return true;
+  // Some probes send the headers of a browser.
+  if (!head.is_from_browser || path == "/livez" || path == "/readyz") return false;
+  return !is_own_name_ || !is_own_name_(name);
 }
 
-void Router::handle(const HttpHead& head, std::string_view body, bool is_local, HttpAnswer answer) const {
+void Router::handle(const HttpHead& head, std::string_view body, bool is_local, bool is_origin_known,
+                    HttpAnswer answer) const {
   const Target target = split_target(head.target);
   const auto path = paths_.find(target.path);
   if (path == paths_.end()) return answer(error_reply(404, "not_found", "This path does not exist on this port."));
@@ -64,9 +70,9 @@ void Router::handle(const HttpHead& head, std::string_view body, bool is_local, 
         400, "bad_query",
         "The query is malformed: a percent escape is broken, the text is not UTF-8, or a name is repeated."));
   }
-  method->second.handler(
-      {method->first, target.path, *std::move(query), body, is_local, head.text, *head.client, head.connection},
-      std::move(answer));
+  method->second.handler({method->first, target.path, *std::move(query), body, is_local, head.text, *head.client,
+                          head.connection, head.origin, is_origin_known},
+                         std::move(answer));
 }
 
 HttpReply Router::method_refused(const Methods& methods) {

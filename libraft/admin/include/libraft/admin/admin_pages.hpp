@@ -96,9 +96,11 @@ class LIBRAFT_EXPORT AdminPages {
   AdminPages& operator=(const AdminPages&) = delete;
 
   /// Answers a request. `query` is the part behind the question mark. Set `is_local` if the client runs on this
-  /// machine; only AdminChanges::local_only needs it.
+  /// machine; only AdminChanges::local_only needs it. `origin` is the header `Origin`; without it, the live view of
+  /// another member cannot read the reply.
   [[nodiscard]] http::HttpReply respond(std::string_view method, std::string_view path, std::string_view query = {},
-                                        std::string_view body = {}, bool is_local = false) const;
+                                        std::string_view body = {}, bool is_local = false,
+                                        std::string_view origin = {}) const;
   /// Adds the pages to `server`, which must stop before the pages are destroyed. `/livez`, `/readyz` and `/metrics`
   /// need no thread there, and have priority (HttpServer::route_with_priority).
   void install(http::HttpServer& server) const;

@@ -47,7 +47,8 @@ class LIBRAFT_EXPORT HostPages {
 
   /// Answers a request, as AdminPages::respond does.
   [[nodiscard]] http::HttpReply respond(std::string_view method, std::string_view path, std::string_view query = {},
-                                        std::string_view body = {}, bool is_local = false) const;
+                                        std::string_view body = {}, bool is_local = false,
+                                        std::string_view origin = {}) const;
   /// Adds the pages to `server`, which must stop before the pages are destroyed.
   void install(http::HttpServer& server) const;
   /// Serves the pages on a port of their own, as AdminPages::serve does.

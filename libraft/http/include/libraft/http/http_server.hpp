@@ -49,6 +49,9 @@ struct HttpRequest {
   ClientIdentity client = {};  ///< who has sent it
   /// Expires when the connection has closed. Use it to free what the client holds over several requests.
   std::weak_ptr<const void> connection = {};
+  std::string_view origin = {};  ///< the header `Origin`; empty if there is none
+  /// True if `origin` is one of HttpServerOptions::allowed_origins, or has the host to which the request was sent.
+  bool is_origin_known = false;
 
   /// Returns the value of each header with this name, in any letter case, without the blanks around it.
   [[nodiscard]] LIBRAFT_EXPORT std::vector<std::string_view> headers(std::string_view name) const;
@@ -195,9 +198,13 @@ class LIBRAFT_EXPORT HttpServer {
   /// Sets a handler that does not block, and that clients reach even while others use up the connections or the memory
   /// for replies. Use it for health checks and metrics, whose replies are small.
   void route_with_priority(std::string method, std::string path, HttpHandler handler);
-  /// Opens a route that shows no data to monitoring: to clients with a read-only certificate, and to those that use an
-  /// unknown domain name. On all other routes, they get 403. Call it before start().
+  /// Opens a route that shows no data to monitoring: to clients with a read-only certificate, and to programs other
+  /// than browsers that use an unknown domain name. On all other routes, they get 403. Call it before start().
   void allow_read_only(std::string method, std::string path);
+  /// Lets browsers reach those routes under each domain name for which `is_own` returns true. It gets the name in lower
+  /// case, on several threads, and must not block. The admin endpoints set it to the names of the members. Call it
+  /// before start().
+  void set_own_names(std::function<bool(std::string_view)> is_own);
 
   /// Starts to serve. Raises the soft limit for open descriptors if necessary.
   ///
