@@ -84,7 +84,7 @@ struct Executors {
 /// Compare the error code with libraft::condition to find out which. Requests to a failed node end with
 /// `errc::node_failed`. Requests to a node that has not been started, or is stopped, end with `errc::stopped`. Each
 /// request except start() ends within its timeout. A terminal cancellation, as by `asio::cancel_after`, ends the wait
-/// with `asio::error::operation_aborted`. The request goes on, so its outcome is unknown.
+/// with `asio::error::operation_aborted`. It frees its place, but a command or a change may still take effect.
 ///
 /// **Thread safety.** Any thread may call any function at any time. But destroy the node only after all other calls
 /// have returned. Do not use the blocking calls in the state machine, the storage, the transport or the observer of the

@@ -55,6 +55,7 @@ class Driver final : private EventSink {
   void end_round();
   void deliver(protocol::Input&& input) override;
   void take(Request&& request);
+  void drop_cancelled() { notify(CallsCancelled{}); }
   /// See Requests::on_backlog().
   void on_backlog(Duration waited) { clients().on_backlog(waited); }
   /// Call it when the BudgetLink reports a change.
@@ -75,6 +76,7 @@ class Driver final : private EventSink {
   [[nodiscard]] const Core& core() const { return protocol_.core(); }
   [[nodiscard]] const CoreStatus& status() const { return protocol_.status(); }
   [[nodiscard]] std::size_t requests_waiting() const { return subsystems_.get<ClientSubsystem>().size(); }
+  [[nodiscard]] std::size_t readers_waiting() const { return subsystems_.get<FeedSubsystem>().size(); }
   /// Updates the parts of `status` that may have changed since its revisions.
   void describe(RoundStatus& status) const;
   /// See Node::prefetch().

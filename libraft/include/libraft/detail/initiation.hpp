@@ -14,7 +14,6 @@
 #include <asio/error.hpp>
 
 #include <memory>
-#include <mutex>
 #include <system_error>
 #include <type_traits>
 #include <utility>
@@ -31,28 +30,14 @@ concept TokenInPlaceOf = !std::is_same_v<std::remove_cvref_t<Token>, Options>;
 /// A call must ignore cancellations if its request uses an object of the caller until it ends.
 enum class Cancellation { ends_wait, is_ignored };
 
-/// Returns a completion for the request. A terminal cancellation in `slot` calls `done` in its place.
+/// Lets a terminal cancellation in `slot` end the call. `done` becomes the completion for the request.
 template <class Slot, class... Results>
-[[nodiscard]] Completion<std::error_code, Results...> cancellable(Slot& slot,
-                                                                  Completion<std::error_code, Results...> done) {
-  struct Race {
-    /// The lock keeps the request from ending meanwhile, and so its node exists.
-    void end(std::error_code error, Results... results) {
-      const std::lock_guard lock(mutex);
-      if (waiting) waiting(error, std::move(results)...);
-    }
-    std::mutex mutex;
-    Completion<std::error_code, Results...> waiting;
-  };
-  auto race = std::make_shared<Race>();
-  race->waiting = std::move(done);
+void connect_to_slot(Slot& slot, Completion<std::error_code, Results...>& done) {
   // It stays in the slot, which only the thread of the caller may change.
-  slot.assign([open = std::weak_ptr(race)](asio::cancellation_type type) {
+  slot.assign([open = Cancellable<Results...>::wrap(done)](asio::cancellation_type type) {
     if ((type & asio::cancellation_type::terminal) == asio::cancellation_type::none) return;
-    if (const auto running = open.lock()) running->end(asio::error::operation_aborted, Results{}...);
+    if (const auto running = open.lock()) running->cancel(asio::error::operation_aborted);
   });
-  return make_completion<std::error_code, Results...>(
-      [race = std::move(race)](std::error_code error, Results... results) { race->end(error, std::move(results)...); });
 }
 
 /// `Source` is a function that returns a pointer to the HandlerQueue, or something like a pointer.
@@ -76,7 +61,7 @@ class Initiation {
     using Operation = HandlerOperation<std::decay_t<Handler>, std::error_code, Results...>;
     auto done = Operation::create(std::forward<Handler>(handler), *queue);
     if (queue->refuses_requests()) return done(errc::stopped, Results{}...);
-    if (slot.is_connected() && cancellation_ == Cancellation::ends_wait) done = cancellable(slot, std::move(done));
+    if (slot.is_connected() && cancellation_ == Cancellation::ends_wait) detail::connect_to_slot(slot, done);
     begin(std::move(done));
   }
   template <class Handler, class Begin>

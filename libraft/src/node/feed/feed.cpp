@@ -21,7 +21,7 @@ constexpr Duration kPauseCreditMax = std::chrono::milliseconds(2);
 
 void Feed::take(FeedRequest&& request) {
   // A read whose readers have timed out still waits for the storage.
-  if (std::max(waiting_.size() + served_, reads_.size()) >= node_.options.inbox_messages_max) {
+  if (std::max(size(), reads_.size()) >= node_.options.inbox_messages_max) {
     return end_with(request.done, errc::overloaded);
   }
   waiting_.add(std::move(request));

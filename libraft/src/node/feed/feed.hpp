@@ -34,6 +34,9 @@ class Feed {
   void serve();
   void on_confirmed(const StateConfirmed& result) { waiting_.on_confirmed(result); }
   void on_time(TimePoint now);
+  /// The other readers have entries, and end soon anyway.
+  void drop_cancelled() { waiting_.drop_cancelled(); }
+  [[nodiscard]] std::size_t size() const { return waiting_.size() + served_; }
   [[nodiscard]] TimePoint next_deadline() const;
 
   /// Reads nothing more.

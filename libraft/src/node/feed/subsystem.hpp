@@ -5,6 +5,7 @@
 #include "node/feed/log_meter.hpp"
 #include "node/subsystem.hpp"
 
+#include <cstddef>
 #include <memory>
 #include <utility>
 #include <variant>
@@ -22,6 +23,7 @@ class FeedSubsystem : public Subsystem {
     feed_->take(std::move(request));
   }
   [[nodiscard]] bool has_had_readers() const { return feed_ != nullptr; }
+  [[nodiscard]] std::size_t size() const { return feed_ ? feed_->size() : 0; }
   /// See Feed::end_all().
   void end_all(std::error_code error) {
     if (feed_) feed_->end_all(error);
@@ -34,6 +36,7 @@ class FeedSubsystem : public Subsystem {
   }
   void on_notice(Notice& notice) {
     if (const auto* result = std::get_if<StateConfirmed>(&notice)) feed_->on_confirmed(*result);
+    if (feed_ && std::holds_alternative<CallsCancelled>(notice)) feed_->drop_cancelled();
   }
   void on_time(TimePoint now) {
     if (feed_) feed_->on_time(now);

@@ -76,6 +76,13 @@ void WaitingReaders::on_confirmed(const StateConfirmed& result) {
   }
 }
 
+void WaitingReaders::drop_cancelled() {
+  for (auto at = readers_.begin(); at != readers_.end();) {
+    const auto& [number, reader] = *at++;
+    if (reader.done.is_cancelled()) remove(number).done(errc::cancelled, {});
+  }
+}
+
 void WaitingReaders::end_all(std::error_code error) {
   while (!readers_.empty()) remove(readers_.begin()->first).done(error, {});
 }

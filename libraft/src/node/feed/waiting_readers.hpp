@@ -37,6 +37,7 @@ class WaitingReaders {
   void on_confirmed(const StateConfirmed& result);
   [[nodiscard]] TimePoint next_deadline() const { return std::min(ask_at(), give_up_at_); }
   [[nodiscard]] std::size_t size() const { return readers_.size(); }
+  void drop_cancelled();
   void end_all(std::error_code error);
 
  private:
