@@ -169,6 +169,23 @@ TEST_CASE("the first command after a sleep has the right time, whatever the cloc
   CHECK(cluster.world[1].status().is_asleep);
 }
 
+TEST_CASE("the first command after a sleep has the time to which a majority of the clocks was stepped meanwhile") {
+  const std::uint64_t voters = GENERATE(3u, 5u);
+  const bool is_leader_stepped = GENERATE(false, true);
+  Clocked cluster(voters, stamp_and_sleep);
+  cluster.check_time();
+  // A leader cannot know of a step that the others have taken since its last question.
+  cluster.world.pass(is_leader_stepped ? 0s : 15s);
+  REQUIRE(cluster.world[1].status().is_asleep);
+  for (std::uint64_t id = is_leader_stepped ? 1 : 2; id <= voters; ++id) cluster.set_clock(id, 1h);
+  const WallTime::duration first = cluster.error_of_command();
+  CHECK(first <= 1h);
+  CHECK(first >= 1h - 1s);
+  if (!is_leader_stepped) return;
+  cluster.world.pass(130s);
+  for (std::uint64_t id = 1; id <= voters; ++id) CHECK(cluster.world[id].logger->count("clock") == 0);
+}
+
 TEST_CASE("clocks take no message of their own, and without stamps a leader asks no more") {
   const auto count_in_sleep = [](bool stamps) {
     Clocked cluster(3, [stamps](NodeOptions& options) {

@@ -15,44 +15,52 @@ Micros since_boot(TimePoint boot) {
 
 }  // namespace
 
-void MajorityClock::note(NodeId member, WallTime shown, TimePoint boot, Duration round_trip) {
+void MajorityClock::note(NodeId member, WallTime shown, const Clocks& clocks, Duration round_trip) {
   forget(member);
-  readings_.push_back({member, shown, boot, round_trip});
+  readings_.push_back({member, shown, clocks.wall, clocks.boot, round_trip});
 }
 
 bool MajorityClock::forget(NodeId member) {
   return std::erase_if(readings_, [member](const Reading& each) { return each.member == member; }) != 0;
 }
 
-void MajorityClock::adjust(const Configuration& members, const Clocks& clocks, Duration patience) {
-  const std::optional<Limits> range = limits(members, clocks);
-  if (!range) return;
-  has_quorum_since_ = std::min(has_quorum_since_, clocks.boot);
-  if (!at_boot_ && range->upper - range->lower > kErrorMax && clocks.boot - has_quorum_since_ <= patience) {
-    const auto is_missing = [&](const Peer& voter) { return !estimate(voter.id, clocks); };
-    if (std::any_of(members.voters.begin(), members.voters.end(), is_missing)) return;
-  }
+bool MajorityClock::forget_before_step(const Clocks& clocks) {
+  return std::erase_if(readings_, [&clocks](const Reading& each) { return each.precedes_step(clocks); }) != 0;
+}
+
+bool MajorityClock::Reading::precedes_step(const Clocks& clocks) const {
+  return std::chrono::abs(clocks.wall - own - (since_boot(clocks.boot) - since_boot(boot))) > kErrorMax;
+}
+
+void MajorityClock::adjust(const Configuration& members, const Clocks& clocks, Duration age_max, Duration patience) {
+  const std::optional<Limits> range = limits(members, clocks, age_max);
+  has_quorum_since_ = range ? std::min(has_quorum_since_, clocks.boot) : kNever;
+  const auto is_missing = [&](const Peer& voter) { return !estimate(voter.id, clocks, age_max); };
+  is_running_ =
+      range && (is_running_ || range->upper - range->lower <= kErrorMax || clocks.boot - has_quorum_since_ > patience ||
+                std::ranges::none_of(members.voters, is_missing));
+  if (!range || !is_running_) return;
   const Micros boot = since_boot(clocks.boot);
   const WallTime running = at_boot_ ? std::max(*at_boot_ + boot, clocks.commands) : clocks.commands;
   at_boot_ = std::clamp(running, range->lower, range->upper) - boot;
 }
 
 std::optional<WallTime> MajorityClock::time(const Configuration& members, const Clocks& clocks,
-                                            Duration lag_max) const {
-  if (!at_boot_) return std::nullopt;
-  WallTime running = *at_boot_ + since_boot(clocks.boot);
-  if (const auto range = limits(members, clocks)) running = std::clamp(running, range->lower, range->upper);
+                                            Duration age_max) const {
+  const std::optional<Limits> range = limits(members, clocks, age_max);
+  if (!range || !is_running_ || !at_boot_) return std::nullopt;
+  const WallTime running = std::clamp(*at_boot_ + since_boot(clocks.boot), range->lower, range->upper);
   // An estimate rests on the monotonic clock of this node alone. It counts only as far as some clock has confirmed it.
   WallTime latest = clocks.wall;
   for (const Reading& reading : readings_) latest = std::max(latest, reading.shown);
-  if (running - latest > std::chrono::floor<Micros>(lag_max)) return std::nullopt;
   return std::min(running, latest);
 }
 
 std::optional<std::chrono::seconds> MajorityClock::error_of(NodeId member, const Configuration& members,
                                                             const Clocks& clocks, bool was_off) const {
-  const std::optional<Limits> range = limits(members, clocks);
-  const std::optional<WallTime> clock = estimate(member, clocks);
+  // A quiescent group has only the readings of its last heartbeat.
+  const std::optional<Limits> range = limits(members, clocks, Duration::max());
+  const std::optional<WallTime> clock = estimate(member, clocks, Duration::max());
   if (!range || !clock) return std::nullopt;
   // A late answer looks like a slow clock.
   Duration delay{};
@@ -64,19 +72,21 @@ std::optional<std::chrono::seconds> MajorityClock::error_of(NodeId member, const
 }
 
 /// The way of the answer is not added, so an estimate is never ahead of its clock.
-std::optional<WallTime> MajorityClock::estimate(NodeId member, const Clocks& clocks) const {
+std::optional<WallTime> MajorityClock::estimate(NodeId member, const Clocks& clocks, Duration age_max) const {
   if (member == self_) return clocks.wall;
   for (const Reading& reading : readings_) {
-    if (reading.member == member) return reading.shown + (since_boot(clocks.boot) - since_boot(reading.boot));
+    if (reading.member == member && clocks.boot - reading.boot <= age_max && !reading.precedes_step(clocks))
+      return reading.shown + (since_boot(clocks.boot) - since_boot(reading.boot));
   }
   return std::nullopt;
 }
 
-std::optional<MajorityClock::Limits> MajorityClock::limits(const Configuration& members, const Clocks& clocks) const {
+std::optional<MajorityClock::Limits> MajorityClock::limits(const Configuration& members, const Clocks& clocks,
+                                                           Duration age_max) const {
   constexpr Micros kUnknown = Micros::min();
   const auto reached = [&](int sign) {
     return core::quorum_value(members, kUnknown, [&](const Peer& voter) {
-      const std::optional<WallTime> clock = estimate(voter.id, clocks);
+      const std::optional<WallTime> clock = estimate(voter.id, clocks, age_max);
       return clock ? sign * clock->time_since_epoch() : kUnknown;
     });
   };

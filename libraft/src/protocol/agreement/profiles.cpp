@@ -25,7 +25,7 @@ template <class Kind>
 std::optional<Kind> attached_to(const Message& message) {
   if (message.note.empty()) return std::nullopt;
   codec::Unpacked unpacked = codec::unpack(message);
-  auto* const found = std::get_if<Kind>(&unpacked.rpcs.front().body);
+  auto* const found = std::get_if<Kind>(&unpacked.rpc.body);
   return found != nullptr ? std::optional(std::move(*found)) : std::nullopt;
 }
 
@@ -120,15 +120,16 @@ bool Profiles::take_reply(const Context& context, const Message& message, const 
   link->is_heard = true;
   auto profile = attached_to<rpc::Profile>(message);
   if (!profile) return false;
-  take_profile(context, *link, *std::move(profile), read_clocks().boot);
+  take_profile(context, *link, *std::move(profile), read_clocks());
   has_questions_ = context.options.stamps_commands || !std::ranges::all_of(links_, &Link::has_answered);
   return true;
 }
 
-void Profiles::take_profile(const Context& context, Link& link, rpc::Profile profile, TimePoint boot) {
+void Profiles::take_profile(const Context& context, Link& link, rpc::Profile profile, const Clocks& clocks) {
+  const TimePoint boot = clocks.boot;
   if (profile.asked_at > boot) return;
   if (context.options.stamps_commands && profile.asked_at >= boot - delay_max(context.options)) {
-    clock_.note(link.peer, std::clamp(profile.clock, WallTime{}, WallTime(kClockMax)), boot, boot - profile.asked_at);
+    clock_.note(link.peer, std::clamp(profile.clock, WallTime{}, WallTime(kClockMax)), clocks, boot - profile.asked_at);
     link.unanswered_since = kNever;
   }
   if (profile.asked_at < link.first_asked) return;
@@ -145,7 +146,8 @@ void Profiles::compare_clocks(const Context& context, const Clocks& clocks) {
     // The clock of a silent member may have been set since.
     if (link.unanswered_since < clocks.boot - delay_max(context.options)) clock_.forget(link.peer);
   }
-  clock_.adjust(context.members(), clocks, context.options.core.heartbeat_interval);
+  if (clock_.forget_before_step(clocks)) judges_from_ = context.now + delay_max(context.options);
+  clock_.adjust(context.members(), clocks, delay_max(context.options), context.options.core.heartbeat_interval);
   const bool was_off = clock_error_ != std::chrono::seconds::zero();
   const auto error = clock_.error_of(context.self.node, context.members(), clocks, was_off);
   if (error && (context.now >= judges_from_ || *error == std::chrono::seconds::zero()))
@@ -156,6 +158,7 @@ void Profiles::ask_followers(const Context& context, Effects& effects, const Rea
   const Configuration& members = context.members();
   const bool stamps = context.options.stamps_commands;
   const bool lacks_time = stamps && !stamp(context.options, members, read_clocks());
+  if (lacks_time) compare_clocks(context, read_clocks());  // stops the time before the first answer comes
   const bool awaits_replies = !core::awaits_no_replies(context.core);
   for (Outgoing& append : effects.messages) {
     const NodeId peer = append.message.route.to;

@@ -60,7 +60,7 @@ class Profiles {
   bool follow(const Context& context);
   /// Returns true if the reply says something about a clock.
   bool take_reply(const Context& context, const Message& message, const ReadClocks& read_clocks);
-  void take_profile(const Context& context, Link& link, rpc::Profile profile, TimePoint boot);
+  void take_profile(const Context& context, Link& link, rpc::Profile profile, const Clocks& clocks);
   void compare_clocks(const Context& context, const Clocks& clocks);
   void ask_followers(const Context& context, Effects& effects, const ReadClocks& read_clocks);
   void ask(const Context& context, Link& link, Message& append, const Clocks& clocks);
