@@ -1,5 +1,6 @@
 #include "threads/thread_pool.hpp"
 
+#include "base/memory/spares.hpp"
 #include "platform/process.hpp"
 #include "platform/processors.hpp"
 
@@ -119,9 +120,11 @@ void ThreadPool::rest() {
   std::unique_lock lock(mutex_);
   if (active_ <= options_.active_max) return;
   --active_;
-  ++resting_;
+  // Slow state machines leave a thread each, and the memory of a host must not grow with their number.
+  const bool is_surplus = ++resting_ > kBlockedWithDelayMax;
   while (active_ > 0 && !is_ending_) {
     lock.unlock();
+    if (is_surplus) base::SparesOfThread::free_all();
     alarm_.wait();
     lock.lock();
   }

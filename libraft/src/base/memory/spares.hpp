@@ -15,8 +15,32 @@
 
 namespace libraft::base {
 
+/// Lists the Spares of all types that a thread has. They end in the reverse order of their construction.
+class SparesOfThread {
+ public:
+  /// Call it on a thread that may not work again for long.
+  static void free_all() noexcept {
+    for (SparesOfThread* each = newest(); each != nullptr; each = each->older_) each->free_vectors();
+  }
+  SparesOfThread(const SparesOfThread&) = delete;
+  SparesOfThread& operator=(const SparesOfThread&) = delete;
+
+ protected:
+  SparesOfThread() : older_(std::exchange(newest(), this)) {}
+  ~SparesOfThread() { newest() = older_; }
+
+ private:
+  virtual void free_vectors() noexcept = 0;
+  [[nodiscard]] static SparesOfThread*& newest() {
+    thread_local SparesOfThread* value = nullptr;
+    return value;
+  }
+
+  SparesOfThread* const older_;
+};
+
 template <class T>
-class Spares {
+class Spares final : public SparesOfThread {
  public:
   /// Returns null while the thread ends, and if the compiler cannot destroy the spares of a thread.
   [[nodiscard]] static Spares* of_this_thread() {
@@ -53,6 +77,10 @@ class Spares {
   }
   [[nodiscard]] static std::size_t bytes_of(const std::vector<T>& vector) {
     return sizeof vector + vector.capacity() * sizeof(T);
+  }
+  void free_vectors() noexcept override {
+    vectors_.clear();
+    bytes_ = 0;
   }
   void drop(std::vector<T>& spare) noexcept {
     bytes_ -= bytes_of(spare);
