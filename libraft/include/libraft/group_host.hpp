@@ -38,6 +38,7 @@ struct HostBudget {
   /// The maximum number of groups. Each group gets this fraction of `cache_bytes`, so do not set it far too high.
   std::size_t groups_max = 1024;
   /// The maximum size in bytes of the cached log entries, the sessions and the stored replies of all groups together.
+  /// If it runs short, a group keeps fewer sessions than NodeOptions::sessions_max, but at least 32.
   ///
   /// With 1 GiB, each of 1024 groups has room for the entries that it has in flight.
   std::size_t cache_bytes = 1u << 30;

@@ -29,11 +29,11 @@ void slow_timers_down(NodeOptions& options) {
   options.scrub_pause = std::chrono::minutes(10);
 }
 
-/// One eighth of `cache_bytes` remains for the sessions and replies of the groups that need more.
+/// Two eighths of `cache_bytes` remain: one for the sessions, and one as the pool of SessionShare.
 void take_share(const HostBudget& budget, NodeOptions& options) {
-  const std::size_t quarter = budget.cache_bytes / budget.groups_max / 4;
-  options.core.entry_cache_bytes = std::min(options.core.entry_cache_bytes, 3 * quarter);
-  options.session_replies_bytes_max = std::min(options.session_replies_bytes_max, quarter / 2);
+  const std::size_t eighth = budget.cache_bytes / budget.groups_max / 8;
+  options.core.entry_cache_bytes = std::min(options.core.entry_cache_bytes, 5 * eighth);
+  options.session_replies_bytes_max = std::min(options.session_replies_bytes_max, eighth);
   options.core.trailing_entries = std::min(options.core.trailing_entries, kTrailingEntriesOfHost / budget.groups_max);
 }
 

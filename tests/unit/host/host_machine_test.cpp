@@ -7,6 +7,9 @@
 #include "support/hanging_files.hpp"
 #include "support/host_cluster.hpp"
 
+#include <asio/use_future.hpp>
+
+#include <array>
 #include <functional>
 #include <future>
 #include <memory>
@@ -186,6 +189,90 @@ TEST_CASE_METHOD(HostsWithHangingDisk, "a host hands over the quiescent groups o
   files.hang_in({});
   CHECK(comes_true([&] { return running[1]->summary().stalled_logs.empty(); }));
   CHECK(count_up(*running[1], 4) == "2");
+}
+
+TEST_CASE_METHOD(HostCluster, "a host whose log fails gives up its sleeping groups before any election timeout") {
+  constexpr std::uint64_t kGroups = 6;
+  testkit::FaultFileSystem files;
+  std::array<std::unique_ptr<GroupHost>, 4> hosts;  // they end before their files
+  for (const Peer& peer : peers) {
+    HostSetup setup = setup_of(peer.id.value);
+    setup.adjust = [quick = setup.adjust](NodeOptions& options) {
+      quick(options);
+      options.sleep_interval = std::chrono::hours(1);
+      options.preferred_leader = NodeId{options.group.value == kGroups ? 2u : 1u};
+    };
+    setup.adjust_log = [&files, id = peer.id](SharedLogOptions& log) {
+      log.files = id == NodeId{1} ? &files : log.files;
+      log.segment_bytes = 64u << 10;
+    };
+    start(std::move(setup));
+  }
+  create_on_all(range(1, kGroups));
+  hosts.swap(running);
+  REQUIRE(comes_true([&] { return hosts[1]->summary().roles[Role::leader] == kGroups - 1; }));
+  LiveOptions patient;
+  patient.election_timeout = std::chrono::minutes(2);
+  patient.heartbeat_interval = std::chrono::seconds(1);  // gives each turn of the quick election enough time
+  for (const Peer& peer : peers) REQUIRE_FALSE(hosts[peer.id.value]->set_options(patient));
+  REQUIRE(comes_true([&] { return hosts[1]->summary().asleep == kGroups; }));
+
+  files.fail_next(testkit::FileCall::sync, std::make_error_code(std::errc::read_only_file_system));
+  CHECK(routed_count(*hosts[2], kGroups) == "1");  // host 1 only follows this group
+  CHECK(comes_true([&] { return hosts[1]->summary().states[NodeState::failed] == kGroups; }));
+  for (std::uint64_t group = 1; group < kGroups; ++group) CHECK(routed_count(*hosts[2], group) == "1");
+}
+
+TEST_CASE_METHOD(HostCluster, "a host whose groups sleep knows its free space") {
+  testkit::FaultFileSystem files;
+  files.set_bytes_max(1u << 30);
+  HostSetup setup = setup_alone();
+  setup.adjust = [quick = setup.adjust](NodeOptions& options) {
+    quick(options);
+    options.sleep_interval = std::chrono::hours(1);
+  };
+  setup.adjust_log = [&files](SharedLogOptions& log) {
+    log.files = &files;
+    log.segment_bytes = 64u << 10;
+  };
+  const auto host = start_host(setup).value();
+  REQUIRE(!host->create(range(1, 3)));
+  // The passes that follow the last write may find the first change. The group that goes was the one that measured.
+  for (const std::uint64_t mebibytes : {900u, 800u, 700u, 600u}) {
+    if (mebibytes == 600) REQUIRE_FALSE(host->remove({{1}}));
+    files.set_bytes_max(mebibytes << 20);
+    const auto is_known = [&](const std::optional<DiskSpace>& space) {
+      return space && space->free_bytes <= mebibytes << 20;
+    };
+    REQUIRE(comes_true([&] { return is_known(host->summary().space) && is_known(host->group({3})->status().space); }));
+  }
+}
+
+TEST_CASE_METHOD(HostCluster, "the sessions of a host stay within its budget, and a repeat still never runs twice") {
+  constexpr std::uint64_t kGroups = 2;
+  constexpr std::uint64_t kClients = 1000;
+  constexpr std::uint64_t kInFlight = 20;
+  HostSetup setup = setup_alone();
+  setup.budget.groups_max = kGroups;
+  setup.budget.cache_bytes = 256u << 10;
+  GroupHost& host = start(std::move(setup));
+  create_on_all(range(1, kGroups));
+  const auto request_of = [](std::uint64_t client) {
+    return SubmitOptions{.timeout = std::chrono::seconds(60), .client = std::to_string(client), .sequence = 1};
+  };
+  std::uint64_t executed = 0;
+  for (std::uint64_t client = 0; client < kClients;) {
+    std::vector<std::future<Applied>> calls;
+    for (; calls.size() < kInFlight; ++client)
+      calls.push_back(host.async_submit({1 + client % kGroups}, Bytes("up"), request_of(client), asio::use_future));
+    for (std::future<Applied>& call : calls) executed += call.get().index != LogIndex{} ? 1u : 0u;
+  }
+  CHECK(executed == kClients);
+  // A quarter of the budget, and a session has more than 200 bytes.
+  CHECK(host.summary().metrics.sessions <= (64u << 10) / 200);
+  CHECK(host.summary().metrics.sessions >= 32 * kGroups);
+  CHECK(host.submit({1}, Bytes("up"), request_of(0)).error() == errc::session_expired);
+  CHECK(routed_count(host, 1) == std::to_string(kClients / kGroups + 1));
 }
 
 TEST_CASE_METHOD(HostCluster, "a host refuses the folder of another host or cluster, and changes nothing") {

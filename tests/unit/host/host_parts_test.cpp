@@ -119,7 +119,9 @@ TEST_CASE("the caches of all groups fit into the budget") {
     setup.budget.groups_max = groups;
     const NodeOptions options = hosting::options_of({1}, setup, {}).node;
     CHECK(validate(options).empty());
-    CHECK(groups * (options.core.entry_cache_bytes + options.session_replies_bytes_max) <= setup.budget.cache_bytes);
+    // A quarter is for the sessions and the pool.
+    CHECK(groups * (options.core.entry_cache_bytes + options.session_replies_bytes_max) <=
+          setup.budget.cache_bytes / 4 * 3);
   }
 }
 

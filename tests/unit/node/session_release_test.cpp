@@ -143,18 +143,20 @@ TEST_CASE("the cache keeps an awaited reply beyond its limit, until it is acknow
   CHECK(cache.bytes() == 0);
 }
 
-TEST_CASE("the groups of a host borrow room for replies by need, and their sessions count too") {
-  node::SharedBudget budget({2, 0, 1, 1, 1, 1000});
+TEST_CASE("the groups of a host borrow room by need, and for sessions before replies") {
+  node::SharedBudget budget({10, 0, 1, 1, 1, 2000});  // the sessions of each group own 200
   node::SessionShare idle(100);
   idle.borrow_from(budget);
   {
     node::SessionShare busy(100);
     busy.borrow_from(budget);
-    CHECK(busy.room_for_replies(300) == 800);
-    busy.charge(1000);
+    CHECK(busy.room_for_replies(500) == 800);
+    CHECK(busy.room_for_sessions(400) == 1000);
+    busy.charge(500, 700);
     CHECK(std::vector{busy.room_for_replies(0), idle.room_for_replies(0)} == std::vector<std::size_t>{1100, 200});
-    busy.charge(5000);
-    CHECK(idle.room_for_replies(0) == 100);
+    CHECK(std::vector{busy.room_for_sessions(0), idle.room_for_sessions(0)} == std::vector<std::size_t>{1200, 750});
+    busy.charge(5000, 0);
+    CHECK(std::vector{idle.room_for_replies(0), idle.room_for_sessions(0)} == std::vector<std::size_t>{100, 200});
   }
   CHECK(idle.room_for_replies(0) == 1100);
 }

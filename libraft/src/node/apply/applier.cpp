@@ -370,7 +370,7 @@ void Applier::report(Restore& task) {
   parts_.reporter.on_snapshot_installed(task.meta.last);
   report_sessions(task.sessions);
   parts_.events.post(StateAdvanced{index});
-  parts_.events.post(protocol::StateRestored{});
+  parts_.events.post(StateRestored{});
   parts_.events.post(EntriesApplied{index});
 }
 
@@ -395,8 +395,9 @@ void Applier::report(Apply& task) {
   metrics.apply_times.add(task.took);
   report_sessions(task.sessions);
   parts_.events.post(StateAdvanced{last, std::move(task.runs), std::move(task.batches)});
-  if (!task.settled.empty())
-    parts_.events.post(protocol::CommandsSettled{std::move(task.settled), task.sessions.replies_bytes_max});
+  const std::size_t before = std::exchange(sessions_max_, std::min(sessions_wanted_, task.sessions.sessions_max));
+  if (!task.settled.empty() || sessions_max_ != before)
+    parts_.events.post(CommandsSettled{std::move(task.settled), task.sessions.replies_bytes_max, sessions_max_});
   parts_.events.post(EntriesApplied{last});
 }
 

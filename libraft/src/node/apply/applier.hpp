@@ -46,6 +46,7 @@ class Applier final : private Job {
   Applier(const base::NodeSettings& options, SessionMachine& machine, Storage& storage, Runtime& runtime, LogId applied,
           Parts parts, const ConfigurationAt& members = {})
       : limits_(options),
+        sessions_wanted_(options.sessions_max),
         machine_(machine),
         storage_(storage),
         runtime_(runtime),
@@ -166,6 +167,7 @@ class Applier final : private Job {
   void report(Probe& task) { lacks_snapshots_ = !task.has_snapshots; }
 
   const base::Limits& limits_;
+  const std::size_t sessions_wanted_;
   SessionMachine& machine_;
   Storage& storage_;
   Runtime& runtime_;
@@ -177,6 +179,7 @@ class Applier final : private Job {
   LogIndex handed_in_;                             // the last entry that a task covers
   std::optional<protocol::TakeCheckpoint> order_;  // for a later entry
   std::uint64_t restores_ = 0;
+  std::size_t sessions_max_ = sessions_wanted_;  // in the last CommandsSettled
   bool is_running_ = false;
   bool is_closed_ = false;
   bool has_probed_ = false;

@@ -25,13 +25,14 @@ struct SharedBudget {
     std::size_t transfers_max = 0;
     std::size_t elections_max = 0;
     std::size_t restores_max = 0;
-    std::size_t session_bytes = 0;
+    std::size_t session_bytes = 0;  ///< the size of the pool, and of all own shares together; zero bounds no sessions
   };
 
   explicit SharedBudget(const Limits& limits)
       : pool_bytes(static_cast<std::int64_t>(std::min<std::uint64_t>(limits.request_bytes / 2, kPoolBytesMax))),
         own_bytes(static_cast<std::int64_t>(static_cast<std::uint64_t>(pool_bytes) / limits.groups_max)),
         session_pool_bytes(limits.session_bytes),
+        own_session_bytes(limits.session_bytes / limits.groups_max),
         transfers(limits.transfers_max),
         elections(limits.elections_max),
         restores(limits.restores_max) {}
@@ -42,6 +43,7 @@ struct SharedBudget {
   const std::int64_t pool_bytes;         ///< for the requests of all groups
   const std::int64_t own_bytes;          ///< for the requests of each group, besides the pool
   const std::size_t session_pool_bytes;  ///< for the sessions and replies of all groups, beyond their own shares
+  const std::size_t own_session_bytes;   ///< for the sessions of each group
   PermitPool transfers;
   PermitPool elections;
   PermitPool restores;

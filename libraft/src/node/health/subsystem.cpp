@@ -82,7 +82,8 @@ void HealthSubsystem::on_time(TimePoint now) {
 }
 
 TimePoint HealthSubsystem::next_deadline() const {
-  return core::is_quiescent(node_.core) ? maintenance_.next_deadline_in_sleep() : maintenance_.next_deadline();
+  const bool rests = core::is_quiescent(node_.core) && !(share_ && share_->tends_in_sleep());
+  return rests ? maintenance_.next_deadline_in_sleep() : maintenance_.next_deadline();
 }
 
 void HealthSubsystem::describe_peers(RoundStatus& status) const {
@@ -163,7 +164,7 @@ void HealthSubsystem::follow_room(const SpaceUsage& usage) {
 
 void HealthSubsystem::update_health() {
   if (health_.update(node_.events.activity(), node_.runtime.now()))
-    node_.events.notify(core::HealthChanged{health_.health()});
+    node_.events.notify(HealthChanged{health_.health()});
 }
 
 // The peers and the members.

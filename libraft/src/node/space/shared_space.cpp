@@ -10,12 +10,16 @@ SharedSpace::Share::Share(SharedSpace& space, GroupId group, const std::function
     : space_(space), group_(group), wake_(wake) {
   const std::lock_guard lock(space_.mutex_);
   space_.shares_.push_back(this);
+  space_.first_ = space_.shares_.front();
 }
 
+/// The node may have failed because the log has. If so, the first of the others fails too, and alerts all.
 SharedSpace::Share::~Share() {
   const std::lock_guard lock(space_.mutex_);
   space_.replace(usage_, {});
   space_.shares_.erase(std::find(space_.shares_.begin(), space_.shares_.end(), this));
+  space_.first_ = space_.shares_.empty() ? nullptr : space_.shares_.front();
+  if (!space_.shares_.empty()) space_.shares_.front()->alert();
 }
 
 void SharedSpace::Share::on_measured(std::uint64_t free_bytes, const SpaceUsage& usage, SpaceWatch& own) {
@@ -56,10 +60,7 @@ void SharedSpace::Share::alert_all(TimePoint now) {
   const std::lock_guard lock(space_.mutex_);
   if (now < space_.next_alert_) return;
   space_.next_alert_ = now + std::chrono::seconds(1);
-  for (Share* const share : space_.shares_) {
-    share->is_alerted_ = true;
-    share->wake_();
-  }
+  for (Share* const share : space_.shares_) share->alert();
 }
 
 std::optional<DiskSpace> SharedSpace::space() {

@@ -38,10 +38,17 @@ class SharedSpace {
     [[nodiscard]] bool claim_upkeep(TimePoint now, Duration interval);
     /// The log may be broken, so all nodes should tend it. Those that then fail too wake nobody again.
     void alert_all(TimePoint now);
+    /// Returns true for one node. It goes on tending the log while it sleeps, and so measures the space for all.
+    [[nodiscard]] bool tends_in_sleep() const { return space_.first_ == this; }
     [[nodiscard]] bool take_alert() { return is_alerted_.exchange(false); }
 
    private:
     friend SharedSpace;
+
+    void alert() {
+      is_alerted_ = true;
+      wake_();
+    }
 
     SharedSpace& space_;
     const GroupId group_;
@@ -68,6 +75,7 @@ class SharedSpace {
 
   const std::size_t snapshots_max_;
   std::atomic<TimePoint> next_upkeep_{TimePoint::min()};
+  std::atomic<const Share*> first_ = nullptr;  // of `shares_`; changes under the lock
   std::mutex mutex_;
   // By mutex_:
   std::vector<Share*> shares_;  // in an order that a simulation repeats

@@ -38,6 +38,7 @@ class SessionMachine final : public StateMachine {
     std::uint64_t sessions = 0;
     std::uint64_t filter_ppm = 0;  ///< see Metrics::session_filter_fill_ppm
     std::size_t replies_bytes_max = 0;
+    std::size_t sessions_max = 0;  ///< for which the budget of the host has room
   };
 
   SessionMachine(StateMachine& machine, std::size_t replies_bytes_max, bool hashes_replies = true)
@@ -61,7 +62,10 @@ class SessionMachine final : public StateMachine {
 
   /// Tells the state machine that the log goes on after `last`, and has no entries up to there.
   void skip_to(LogId last, std::uint32_t state_machine_version);
-  [[nodiscard]] Fill fill() const { return {table_.size(), table_.filter_fill_ppm(), replies_.limit()}; }
+  [[nodiscard]] Fill fill() const {
+    return {table_.size(), table_.filter_fill_ppm(), replies_.limit(),
+            table_.sessions_within(share_.room_for_sessions(table_.filter_bytes()))};
+  }
   /// Call it first. `budget` outlives this object.
   void borrow_from(SharedBudget& budget) { share_.borrow_from(budget); }
   /// Call it first. `listener` gets an index on the apply lane, if the callers of the replies up to there seem dead.
@@ -121,7 +125,7 @@ class SessionMachine final : public StateMachine {
   }
   void drop_replies(const std::vector<std::string>& prefixes);
   void drop_acknowledged(const protocol::Envelope& envelope);
-  void charge_memory() { share_.charge(table_.bytes() + replies_.bytes()); }
+  void charge_memory() { share_.charge(table_.bytes(), replies_.bytes()); }
   void clear_sessions();
   [[nodiscard]] bool has_trailer() const {
     return !table_.empty() || clock_.has_begun() || (stores_apply_history_ && rules_.have_digests());

@@ -15,6 +15,10 @@ namespace {
 /// With 64 bytes for each session, the filter errs for one in 100,000 new clients when 16 times as many have expired.
 constexpr std::size_t kFilterWordsPerSession = 8;
 constexpr std::size_t kFilterProbes = 7;
+/// The memory of a session beside its key and its runs.
+constexpr std::size_t kSessionBytes = 208;
+/// The library needs some for itself, however small the budget is.
+constexpr std::size_t kSessionsMin = 32;
 
 std::array<std::uint64_t, kFilterProbes> filter_bits_of(std::string_view key, std::size_t words) {
   const auto [start, step] = base::digest128(key);
@@ -39,7 +43,9 @@ Verdict SessionTable::admit(const protocol::Envelope& envelope, LogIndex at, boo
   Session& session = *found;
   session.used_at = at;
   if (!envelope.is_ordered()) session.floor = std::max(session.floor, envelope.acknowledged());
+  const std::size_t runs = session.runs.size();
   const Verdict verdict = session.judge(stamp);
+  sessions_bytes_ += (session.runs.size() - runs) * sizeof(Run);  // wraps around if there are fewer
   if (verdict == Verdict::execute && stamp.forgets_clients) {
     filter_ = std::vector<std::uint64_t>();
     filter_ones_ = 0;
@@ -59,7 +65,19 @@ SessionTable::Session* SessionTable::begin_session(const protocol::Envelope& env
   if (name) owners_.on_request(name->owner, stamp.since, at);
   drop_ended_starts();
   while (sessions_.size() >= stamp.sessions_max) expire_oldest(stamp.sessions_max);
-  return &(sessions_.use(key) = {at, forgotten, 0, {}, envelope.has_client()});
+  Session& session = sessions_.use(key) = {at, forgotten, 0, {}, envelope.has_client()};
+  sessions_bytes_ += bytes_of_session(key, session);
+  return &session;
+}
+
+std::size_t SessionTable::bytes_of_session(std::string_view key, const Session& session) {
+  return kSessionBytes + key.size() + session.runs.size() * sizeof(Run);
+}
+
+/// The size of the filter is rounded up to a power of two.
+std::size_t SessionTable::sessions_within(std::size_t room) const {
+  const std::size_t average = std::max(sessions_bytes_ / std::max<std::size_t>(size(), 1), kSessionBytes);
+  return std::max(room / (average + 2 * kFilterWordsPerSession * sizeof(filter_[0])), kSessionsMin);
 }
 
 void SessionTable::release(const protocol::Release& release, LogIndex at) {
@@ -72,7 +90,7 @@ void SessionTable::release(const protocol::Release& release, LogIndex at) {
 }
 
 void SessionTable::drop(std::string prefix) {
-  sessions_.erase_all(prefix, [](const auto&) {});
+  sessions_.erase_all(prefix, [this](const auto& item) { sessions_bytes_ -= bytes_of_session(item.key, item.value); });
   released_.push_back(std::move(prefix));
 }
 
@@ -113,6 +131,7 @@ Verdict SessionTable::Session::judge(const protocol::Stamp& stamp) {
 void SessionTable::expire_oldest(std::uint64_t sessions_max) {
   const auto& [key, session] = sessions_.oldest();
   expired_upto_ = session.used_at;
+  sessions_bytes_ -= bytes_of_session(key, session);
   if (session.has_client) {
     // A filter that is doubled by a copy of itself still has all its keys.
     const std::size_t words =
@@ -178,6 +197,7 @@ void SessionTable::read(codec::Reader& in, bool has_owners) {
       run.first = in.varint("the beginning of a run");
       run.last = in.varint("the end of a run");
     }
+    sessions_bytes_ += bytes_of_session(key.view(), session);
   }
 }
 

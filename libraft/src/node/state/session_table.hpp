@@ -43,9 +43,10 @@ class SessionTable {
   [[nodiscard]] bool empty() const { return sessions_.size() == 0 && owners_.empty(); }
   [[nodiscard]] std::size_t size() const { return sessions_.size(); }
   /// Returns about how much memory the table takes.
-  [[nodiscard]] std::size_t bytes() const {
-    return sessions_.size() * kSessionBytes + filter_.size() * sizeof(filter_[0]);
-  }
+  [[nodiscard]] std::size_t bytes() const { return sessions_bytes_ + filter_bytes(); }
+  [[nodiscard]] std::size_t filter_bytes() const { return filter_.size() * sizeof(filter_[0]); }
+  /// Returns the Stamp::sessions_max with which sessions like the present ones, and their filter, fit into `room`.
+  [[nodiscard]] std::size_t sessions_within(std::size_t room) const;
   /// See Metrics::session_filter_fill_ppm.
   [[nodiscard]] std::uint64_t filter_fill_ppm() const {
     return filter_.empty() ? 0 : filter_ones_ * 1'000'000 / (filter_.size() * 64);
@@ -58,8 +59,6 @@ class SessionTable {
   static constexpr std::size_t kRunsMax = 64;
 
  private:
-  static constexpr std::size_t kSessionBytes = 256;
-
   struct Run {
     std::uint64_t first = 0;
     std::uint64_t last = 0;
@@ -74,6 +73,7 @@ class SessionTable {
     [[nodiscard]] Verdict judge(const protocol::Stamp& stamp);
   };
 
+  [[nodiscard]] static std::size_t bytes_of_session(std::string_view key, const Session& session);
   /// Returns null if the request may be one of a session that is gone.
   [[nodiscard]] Session* begin_session(const protocol::Envelope& envelope, LogIndex at, bool has_owners);
   void release(const protocol::Release& release, LogIndex at);
@@ -83,6 +83,7 @@ class SessionTable {
   [[nodiscard]] bool may_have_expired(std::string_view key) const;
 
   RecentlyUsed<Session> sessions_;
+  std::size_t sessions_bytes_ = 0;
   SessionOwners owners_;
   std::vector<std::string> released_;
   LogIndex expired_upto_;              // the last use of the session that expired last
