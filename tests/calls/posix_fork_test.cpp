@@ -3,12 +3,17 @@
 #include "support/host_cluster.hpp"
 
 #include <libraft/start_node.hpp>
+#include <libraft/storage/data_folder.hpp>
+#include <libraft/storage/posix_file_system.hpp>
 
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <array>
+#include <csignal>
+#include <filesystem>
 #include <optional>
 
 namespace libraft::test::calls {
@@ -81,6 +86,54 @@ TEST_CASE_METHOD(Forking, "a forked child may destroy what it has inherited, as 
   CHECK(has_exited_well(child));
   CHECK(hosts::routed_count(host, 1) == "1");
   CHECK(node->submit(Bytes("up")));
+}
+
+TEST_CASE_METHOD(Forking, "a daemon uses the folder, the logger and the signals that its parent has prepared") {
+  const bool does_parent_end = GENERATE(false, true);
+  const std::string log = folder / "log";
+  REQUIRE(start_single()->submit(Bytes("up")));
+  const auto serve = [&](DataFolder& data, const std::shared_ptr<Logger>& logger, const StopSignals& signals) {
+    if (!DataFolder(folder / "node").open()) return false;
+    NodeSetup setup{.id = {2}, .members = {peers[1]}, .logger = logger};
+    setup.make_storage = [&data] { return data.take_storage(); };
+    const StartedNode node = start_node(setup, std::make_unique<Counter>());
+    if (!node || hosts::reply_of(node->submit(Bytes("up"))) != "2" || !DataFolder(folder / "node").open()) return false;
+    logger->log(LogLevel::error, "a line");
+    ::kill(::getpid(), SIGTERM);
+    return hosts::comes_true([&] { return std::filesystem::file_size(log) != 0; }) &&
+           signals.wait_for(std::chrono::seconds(60));
+  };
+  const pid_t parent = ::fork();  // this process must not block the signals
+  if (parent == 0) {
+    ::dup2(::open(log.c_str(), O_WRONLY | O_CREAT, 0600), STDERR_FILENO);
+    const StopSignals signals;
+    std::shared_ptr<Logger> logger = default_logger(LogLevel::error);
+    auto data = std::make_unique<DataFolder>(folder / "node");
+    std::array<int, 2> may_begin{};
+    if (data->open() || ::pipe(may_begin.data()) != 0) ::_exit(1);
+    const pid_t daemon = ::fork();
+    if (daemon == 0) {
+      ::alarm(120);
+      ::close(may_begin[1]);
+      char byte = 0;
+      ::_exit(::read(may_begin[0], &byte, 1) == 0 && serve(*data, logger, signals) ? 0 : 1);
+    }
+    if (does_parent_end) data.reset();
+    if (does_parent_end) logger.reset();
+    ::close(may_begin[1]);
+    ::_exit(has_exited_well(daemon) ? 0 : 1);
+  }
+  CHECK(has_exited_well(parent));
+}
+
+TEST_CASE_METHOD(Forking, "a forked child keeps a descriptor of the program that has the number of a former lock") {
+  const std::string path = folder / "lock";
+  REQUIRE(posix_file_system()->lock(path));
+  const int own = ::open(path.c_str(), O_RDONLY);
+  const pid_t child = ::fork();
+  if (child == 0) ::_exit(::fcntl(own, F_GETFD) == -1 ? 1 : 0);
+  CHECK(has_exited_well(child));
+  ::close(own);
 }
 
 }  // namespace libraft::test::calls

@@ -13,7 +13,6 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
-#include <new>
 
 namespace libraft {
 namespace {
@@ -74,22 +73,24 @@ class BackgroundLogger final : public Logger {
   BackgroundLogger(setup::LineFormat format, LogLevel level)
       : format_(std::make_shared<const setup::LineFormat>(std::move(format))), level_(level) {}
   ~BackgroundLogger() override {
-    // A child of fork() lacks the thread of the queue, and must not end it.
-    fork_.is_inherited() ? static_cast<void>(new (std::nothrow) std::shared_ptr(queue_))
-                         : static_cast<void>(queue_->flush());
+    if (!queue_.is_inherited()) queue_.get().flush();
   }
 
   [[nodiscard]] bool is_enabled(LogLevel level) const noexcept override { return level >= level_; }
   void log(LogLevel level, std::string_view line) noexcept override {
-    if (is_enabled(level)) queue_->add(level, line, format_);
+    try {
+      if (is_enabled(level)) queue_.get().add(level, line, format_);
+    } catch (...) {  // NOLINT(bugprone-empty-catch): a child of fork() has no memory for its queue
+    }
   }
-  [[nodiscard]] std::uint64_t lines_dropped() const noexcept override { return queue_->dropped(); }
+  [[nodiscard]] std::uint64_t lines_dropped() const noexcept override {
+    return queue_.is_inherited() ? 0 : queue_.get().dropped();
+  }
 
  private:
-  const std::shared_ptr<setup::StderrQueue> queue_ = setup::StderrQueue::shared();
+  const platform::PerProcess<setup::StderrQueue> queue_{&setup::StderrQueue::shared};
   const std::shared_ptr<const setup::LineFormat> format_;
   const LogLevel level_;
-  platform::ForkGuard fork_;
 };
 
 }  // namespace

@@ -27,24 +27,62 @@ setup::SignalState setup::stop_signal_state() {
   return signal_state();
 }
 
-struct StopSignals::State {
+namespace {
+
+/// Has the thread that takes the first signal.
+class SignalWatch {
+ public:
+  SignalWatch(Duration stop_max, std::function<void()> on_overdue) {
+    StopSignals::hold();
+    signal_state() = setup::SignalState::awaited;
+    thread_ = std::thread(&SignalWatch::watch, this, stop_max, std::move(on_overdue));
+  }
+  ~SignalWatch() {
+    {
+      const std::lock_guard lock(mutex_);
+      is_ending_ = true;
+      signal_state() = setup::SignalState::unwatched;
+      if (!has_come_) platform::end_wait_for_stop_signal(thread_);
+    }
+    changed_.notify_all();
+    thread_.join();
+  }
+  SignalWatch(const SignalWatch&) = delete;
+  SignalWatch& operator=(const SignalWatch&) = delete;
+
+  void wait() {
+    std::unique_lock lock(mutex_);
+    changed_.wait(lock, [this] { return has_come_; });
+  }
+  [[nodiscard]] bool wait_for(Duration timeout) {
+    std::unique_lock lock(mutex_);
+    return changed_.timed_wait(lock, timeout, [this] { return has_come_; });
+  }
+
+ private:
   void watch(Duration stop_max, const std::function<void()>& on_overdue) {
     platform::wait_for_stop_signal();
-    std::unique_lock lock(mutex);
-    has_come = true;
-    if (!is_ending) signal_state() = setup::SignalState::taken;
-    changed.notify_all();
-    if (!on_overdue || changed.timed_wait(lock, stop_max, [this] { return is_ending; })) return;
+    std::unique_lock lock(mutex_);
+    has_come_ = true;
+    if (!is_ending_) signal_state() = setup::SignalState::taken;
+    changed_.notify_all();
+    if (!on_overdue || changed_.timed_wait(lock, stop_max, [this] { return is_ending_; })) return;
     lock.unlock();
     on_overdue();
   }
 
-  std::mutex mutex;
-  platform::Condition changed;
-  bool has_come = false;   // guarded by mutex
-  bool is_ending = false;  // guarded by mutex
-  std::thread thread;
-  platform::ForkGuard fork;
+  std::mutex mutex_;
+  platform::Condition changed_;
+  bool has_come_ = false;   // guarded by mutex_
+  bool is_ending_ = false;  // guarded by mutex_
+  std::thread thread_;
+};
+
+}  // namespace
+
+struct StopSignals::State {
+  explicit State(std::function<std::shared_ptr<SignalWatch>()> make) : watch(std::move(make)) {}
+  platform::PerProcess<SignalWatch> watch;
 };
 
 void StopSignals::hold() {
@@ -56,35 +94,18 @@ void StopSignals::release() {
   platform::release_stop_signals();
 }
 
-StopSignals::StopSignals(Duration stop_max, std::function<void()> on_overdue) : state_(std::make_unique<State>()) {
-  hold();
-  signal_state() = setup::SignalState::awaited;
-  state_->thread = std::thread(&State::watch, state_.get(), stop_max, std::move(on_overdue));
-}
+StopSignals::StopSignals(Duration stop_max, std::function<void()> on_overdue)
+    : state_(std::make_unique<State>(
+          [stop_max, overdue = std::move(on_overdue)] { return std::make_shared<SignalWatch>(stop_max, overdue); })) {}
 
-StopSignals::~StopSignals() {
-  if (state_->fork.is_inherited()) {
-    static_cast<void>(state_.release());
-    return;
-  }
-  {
-    const std::lock_guard lock(state_->mutex);
-    state_->is_ending = true;
-    signal_state() = setup::SignalState::unwatched;
-    if (!state_->has_come) platform::end_wait_for_stop_signal(state_->thread);
-  }
-  state_->changed.notify_all();
-  state_->thread.join();
-}
+StopSignals::~StopSignals() = default;
 
 void StopSignals::wait() const {
-  std::unique_lock lock(state_->mutex);
-  state_->changed.wait(lock, [this] { return state_->has_come; });
+  state_->watch.get().wait();
 }
 
 bool StopSignals::wait_for(Duration timeout) const {
-  std::unique_lock lock(state_->mutex);
-  return state_->changed.timed_wait(lock, timeout, [this] { return state_->has_come; });
+  return state_->watch.get().wait_for(timeout);
 }
 
 }  // namespace libraft

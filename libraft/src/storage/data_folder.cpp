@@ -4,6 +4,7 @@
 #include "base/printable.hpp"
 #include "platform/errors.hpp"
 #include "platform/files.hpp"
+#include "platform/fork.hpp"
 #include "platform/paths.hpp"
 #include "storage/backup.hpp"
 #include "storage/opened_storage.hpp"
@@ -112,7 +113,11 @@ std::error_code DataFolder::open_storage(bool is_lazy) {
   if (!found) return fail(found.error(), explain_storage_error(found.error(), stored->error_detail()));
   state_ = *std::move(found);
   has_looked_ = true;
-  storage_ = std::make_unique<storage::OpenedStorage>(std::move(stored), std::move(opened), is_lazy);
+  // The program may become a daemon before it starts its node.
+  const std::string lock = text_of(path_ / storage::kFolderLockName);
+  platform::set_lock_unused(lock, true);
+  storage_ = std::make_unique<storage::OpenedStorage>(std::move(stored), std::move(opened), is_lazy,
+                                                      [lock] { platform::set_lock_unused(lock, false); });
   return {};
 }
 

@@ -1,6 +1,7 @@
 // OpenedStorage: a storage whose first open() has already happened.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -16,27 +17,37 @@ using Opened = Result<std::optional<RecoveredState>>;
 /// only once, and no other process can lock the folder in between.
 class OpenedStorage final : public TransparentStorage {
  public:
-  /// `is_lazy`: `opened` is a result of Storage::open_lazily.
-  OpenedStorage(std::unique_ptr<Storage> storage, Opened opened, bool is_lazy = false)
-      : TransparentStorage(std::move(storage)), opened_(std::move(opened)), is_lazy_(is_lazy) {}
+  /// `is_lazy`: `opened` is a result of Storage::open_lazily. `on_used` runs before the first opening or closing.
+  OpenedStorage(std::unique_ptr<Storage> storage, Opened opened, bool is_lazy = false,
+                std::function<void()> on_used = {})
+      : TransparentStorage(std::move(storage)),
+        opened_(std::move(opened)),
+        is_lazy_(is_lazy),
+        on_used_(std::move(on_used)) {}
 
   [[nodiscard]] Opened open() override {
-    auto opened = std::exchange(opened_, std::nullopt);
+    auto opened = take_opened();
     if (opened && is_lazy_) wrapped().close();
     return opened && !is_lazy_ ? *std::move(opened) : wrapped().open();
   }
   [[nodiscard]] Opened open_lazily() override {
-    auto opened = std::exchange(opened_, std::nullopt);
+    auto opened = take_opened();
     return opened ? *std::move(opened) : wrapped().open_lazily();
   }
   void close() noexcept override {
-    opened_.reset();
+    take_opened();
     wrapped().close();
   }
 
  private:
+  std::optional<Opened> take_opened() {
+    if (opened_ && on_used_) on_used_();
+    return std::exchange(opened_, std::nullopt);
+  }
+
   std::optional<Opened> opened_;
   const bool is_lazy_;
+  const std::function<void()> on_used_;
 };
 
 }  // namespace libraft::storage

@@ -16,7 +16,6 @@ using platform::text_of;
 using std::filesystem::path;
 
 constexpr std::string_view kWorkName = "replacement";
-constexpr std::string_view kFolderLockName = "lock";  // both storages lock this file
 
 /// A volume may also have files that do not belong to a storage, such as certificates.
 bool is_storage_file(const path& name) {

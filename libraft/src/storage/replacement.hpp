@@ -15,8 +15,12 @@
 #include <libraft/result.hpp>
 
 #include <filesystem>
+#include <string_view>
 
 namespace libraft::storage {
+
+/// Both storages lock this file.
+inline constexpr std::string_view kFolderLockName = "lock";
 
 /// Returns the folder in which the caller writes the new data.
 [[nodiscard]] std::filesystem::path draft_folder(const std::filesystem::path& folder);

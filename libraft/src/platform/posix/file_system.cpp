@@ -274,37 +274,22 @@ class PosixFile final : public File {
   Descriptor descriptor_;
 };
 
-/// Returns true if `path` still names the open file.
-bool is_same_file(const Descriptor& descriptor, const std::string& path) {
-  struct stat held {};
-  struct stat named {};
-  return ::fstat(descriptor.get(), &held) == 0 && ::lstat(path.c_str(), &named) == 0 && held.st_dev == named.st_dev &&
-         held.st_ino == named.st_ino;
-}
-
-/// Holds a flock(2). The end of the process releases it. A child of fork() would share it, and so closes its copy.
 class PosixLock final : public FileLock {
  public:
-  PosixLock(Descriptor descriptor, std::string path) : descriptor_(std::move(descriptor)), path_(std::move(path)) {
-    close_in_forks(descriptor_.get());
+  PosixLock(Descriptor& descriptor, std::string path) : path_(std::move(path)), locked_(descriptor.get()) {
+    descriptor.release();
   }
-  /// Closing would not do while a child that has only just begun has its copy.
-  ~PosixLock() override {
-    fork_.is_inherited() ? descriptor_.release() : static_cast<void>(::flock(descriptor_.get(), LOCK_UN));
-  }
-  PosixLock(const PosixLock&) = delete;
-  PosixLock& operator=(const PosixLock&) = delete;
 
+  /// An unused lock counts as lost, so that a storage writes nothing when it closes: a child may use the folder by now.
   bool is_lost() override {
     errno = 0;
     // These two errors say nothing about the file.
-    return !is_same_file(descriptor_, path_) && errno != ENOMEM && errno != EACCES;
+    return locked_.is_unused || (!locked_.is_at(path_) && errno != ENOMEM && errno != EACCES);
   }
 
  private:
-  Descriptor descriptor_;
   std::string path_;
-  ForkGuard fork_;
+  LockedDescriptor locked_;
 };
 
 int flags_of(OpenMode mode) {
@@ -427,9 +412,10 @@ class PosixFileSystem final : public FileSystem {
     if (uninterrupted([&] { return ::flock(descriptor.get(), LOCK_EX | LOCK_NB); }) != 0) {
       return errno == EWOULDBLOCK ? make_error_code(errc::locked) : last_error();
     }
+    std::unique_ptr<FileLock> held = std::make_unique<PosixLock>(descriptor, path);
     // If the file was removed or replaced after we opened it, others can lock the new file.
-    if (!is_same_file(descriptor, path)) return errc::locked;
-    return std::make_unique<PosixLock>(std::move(descriptor), path);
+    if (held->is_lost()) return errc::locked;
+    return held;
   }
 
  private:

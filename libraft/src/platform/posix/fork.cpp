@@ -1,18 +1,21 @@
 #include "platform/fork.hpp"
 
 #include <pthread.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <array>
 #include <cstddef>
 #include <mutex>
+#include <utility>
 #include <vector>
 
 namespace libraft::platform {
 namespace {
 
-/// Nobody takes a descriptor off the list. A number that was closed and used again has another inode.
+/// Nobody takes a socket off the list: a number that was closed and used again has another inode. A file system reuses
+/// its inodes, so a lock is listed only while the library owns its descriptor.
 struct Inheritance {
   struct Inode {
     dev_t device = 0;
@@ -29,12 +32,16 @@ struct Inheritance {
       if (now.st_dev == inode.device && now.st_ino == inode.number) ::close(static_cast<int>(descriptor));
     }
     kept.clear();
+    for (LockedDescriptor* const lock : locks) {
+      if (lock->number >= 0 && !lock->is_unused) ::close(std::exchange(lock->number, -1));
+    }
     mutex.unlock();
   }
 
   unsigned forks = 0;  // changes only while a process has one thread
   std::mutex mutex;
-  std::vector<Inode> kept;  // by descriptor
+  std::vector<Inode> kept;  // the sockets, by descriptor
+  std::vector<LockedDescriptor*> locks;
 };
 
 /// It is never destroyed, because the destructors of other static objects use it.
@@ -52,14 +59,42 @@ unsigned fork_count() {
   return inheritance().forks;
 }
 
-void close_in_forks(int descriptor) {
+void close_in_forks(int socket) {
   struct stat now {};
-  if (::fstat(descriptor, &now) != 0) return;
+  if (::fstat(socket, &now) != 0) return;
   Inheritance& state = inheritance();
-  const auto at = static_cast<std::size_t>(descriptor);
+  const auto at = static_cast<std::size_t>(socket);
   const std::lock_guard lock(state.mutex);
   if (state.kept.size() <= at) state.kept.resize(at + 1);
   state.kept[at] = {now.st_dev, now.st_ino};
+}
+
+void set_lock_unused(const std::string& path, bool is_unused) {
+  const std::lock_guard guard(inheritance().mutex);
+  for (LockedDescriptor* const lock : inheritance().locks) {
+    if (lock->is_at(path)) lock->is_unused = is_unused;
+  }
+}
+
+LockedDescriptor::LockedDescriptor(int locked) : number(locked) {
+  const std::lock_guard guard(inheritance().mutex);
+  inheritance().locks.push_back(this);
+}
+
+/// Closing would not release the lock while a child that has only just begun has its copy.
+LockedDescriptor::~LockedDescriptor() {
+  const std::lock_guard guard(inheritance().mutex);
+  std::erase(inheritance().locks, this);
+  if (number < 0) return;
+  if (!is_unused) ::flock(number, LOCK_UN);
+  ::close(number);
+}
+
+bool LockedDescriptor::is_at(const std::string& path) const {
+  struct stat held {};
+  struct stat named {};
+  return ::fstat(number, &held) == 0 && ::lstat(path.c_str(), &named) == 0 && held.st_dev == named.st_dev &&
+         held.st_ino == named.st_ino;
 }
 
 }  // namespace libraft::platform

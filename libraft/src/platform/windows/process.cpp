@@ -16,6 +16,8 @@ unsigned fork_count() {
   return 0;
 }
 
+void set_lock_unused(const std::string&, bool) {}
+
 const char* const* environment() {
   return _environ;
 }
