@@ -88,8 +88,12 @@ const Fault kFaults[] = {
      [](Outcome& o) {
        for (Outgoing& sent : o.effects.messages) {
          const auto raise_term = [](auto& body) {
-           if constexpr (requires { body.term; }) ++body.term.value;
-           return requires { body.term; };
+           if constexpr (requires { body.term; }) {
+             ++body.term.value;
+             return true;
+           } else {
+             return false;
+           }
          };
          if (std::visit(raise_term, sent.message.body)) return true;
        }
