@@ -17,7 +17,7 @@ using Opened = Result<std::optional<RecoveredState>>;
 /// only once, and no other process can lock the folder in between.
 class OpenedStorage final : public TransparentStorage {
  public:
-  /// `is_lazy`: `opened` is a result of Storage::open_lazily. `on_used` runs before the first opening or closing.
+  /// `is_lazy`: `opened` is a result of Storage::open_lazily. `on_used` runs once, before the first use.
   OpenedStorage(std::unique_ptr<Storage> storage, Opened opened, bool is_lazy = false,
                 std::function<void()> on_used = {})
       : TransparentStorage(std::move(storage)),
@@ -34,20 +34,28 @@ class OpenedStorage final : public TransparentStorage {
     auto opened = take_opened();
     return opened ? *std::move(opened) : wrapped().open_lazily();
   }
+  std::error_code format(const Identity& identity, const Configuration& genesis) override {
+    return used().format(identity, genesis);
+  }
+  std::error_code write(const WriteBatch& batch) override { return used().write(batch); }
   void close() noexcept override {
     take_opened();
     wrapped().close();
   }
 
  private:
+  Storage& used() {
+    if (on_used_) std::exchange(on_used_, {})();
+    return wrapped();
+  }
   std::optional<Opened> take_opened() {
-    if (opened_ && on_used_) on_used_();
+    used();
     return std::exchange(opened_, std::nullopt);
   }
 
   std::optional<Opened> opened_;
   const bool is_lazy_;
-  const std::function<void()> on_used_;
+  std::function<void()> on_used_;
 };
 
 }  // namespace libraft::storage
