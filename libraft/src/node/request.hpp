@@ -10,6 +10,7 @@
 #include <libraft/detail/completion.hpp>
 #include <libraft/divergence.hpp>
 #include <libraft/error.hpp>
+#include <libraft/export.hpp>
 #include <libraft/feed.hpp>
 #include <libraft/options.hpp>
 #include <libraft/status.hpp>
@@ -35,7 +36,7 @@ class RequestShare;
 /// Returns the bytes of a request to the budget of its host.
 struct GiveBack {
   std::int64_t bytes;
-  void operator()(RequestShare* share) const;
+  LIBRAFT_EXPORT void operator()(RequestShare* share) const;
 };
 using Charge = std::unique_ptr<RequestShare, GiveBack>;
 

@@ -4,6 +4,7 @@
 #include "base/runtime.hpp"
 #include "platform/compiler.hpp"
 
+#include <libraft/export.hpp>
 #include <libraft/storage.hpp>
 
 #include <condition_variable>
@@ -64,7 +65,7 @@ class StorageLane final : public Runtime, private WriteListener, private Job {
   void add(Job& job, WriteJob* write);
   void advance();
   [[nodiscard]] bool begin(WriteJob& job);
-  void end_first_turn();
+  LIBRAFT_EXPORT void end_first_turn();
   void on_written(std::error_code error) noexcept override;
   void run() noexcept override;
 
