@@ -49,7 +49,7 @@ TEST_CASE("a state machine with a bug in its snapshots fails on hosts with a pla
   testkit::Service service = routed_counter();
   service.machine = [] { return std::make_unique<Forgetful>(); };
   testkit::SimulateOptions options = with_placement(10);
-  options.first_seed = 2;  // which shows the bug without a fault
+  options.first_seed = 4;  // which shows the bug without a fault
   options.violations_max = 1;
   options.replay_command = "sim";
   const testkit::SimulateReport report = simulate(service, options);
