@@ -66,7 +66,7 @@ class Attempts {
   void on_refusal(Open& open, const host_rpc::Answer& answer);
   void on_due(Open& open);
   void keep_waiting(Open& open);
-  void wait(Open& open, Duration time) { calls_.wait_until(open, node::deadline_after(now_, time)); }
+  void wait(Open& open, Duration time) { calls_.set_due(open, node::deadline_after(now_, time)); }
   [[nodiscard]] Duration patience_of(const Open& open) const;
   [[nodiscard]] bool has_room(Link& link) const;
   [[nodiscard]] bool is_reachable(NodeId host) const;

@@ -54,7 +54,7 @@ class SignalWatch {
     std::unique_lock lock(mutex_);
     changed_.wait(lock, [this] { return has_come_; });
   }
-  [[nodiscard]] bool wait_for(Duration timeout) {
+  [[nodiscard]] bool comes_within(Duration timeout) {
     std::unique_lock lock(mutex_);
     return changed_.timed_wait(lock, timeout, [this] { return has_come_; });
   }
@@ -105,7 +105,7 @@ void StopSignals::wait() const {
 }
 
 bool StopSignals::wait_for(Duration timeout) const {
-  return state_->watch.get().wait_for(timeout);
+  return state_->watch.get().comes_within(timeout);
 }
 
 }  // namespace libraft

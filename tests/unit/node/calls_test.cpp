@@ -42,7 +42,7 @@ struct Carrier {
     Texts sent;
     while (Calls::Open* const open = calls.next_ready(now)) {
       if (calls.name(*open, now) && is_command(open->call.kind)) ++open->copies;
-      calls.wait_until(*open, kNever);
+      calls.set_due(*open, kNever);
       sent.emplace_back(open->call.data.view());
     }
     return sent;
@@ -111,7 +111,7 @@ TEST_CASE_METHOD(Carrier, "a session of a router spans at most 64 numbers from i
 TEST_CASE_METHOD(Carrier, "a late call has an unknown outcome only if a copy of it may have an effect") {
   add(Kind::submit, "sent");
   CHECK(send() == Texts{"sent"});
-  calls.wait_until(*calls.find(add(Kind::submit, "kept")), kNever);
+  calls.set_due(*calls.find(add(Kind::submit, "kept")), kNever);
   pass(1s);
   CHECK(results() == Texts{message_of(errc::timeout), message_of(errc::no_leader)});
   CHECK(calls.next_deadline() == kNever);

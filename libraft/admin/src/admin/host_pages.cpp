@@ -89,6 +89,7 @@ class HostPages::Impl {
     if (admin::is_name_of_member(name, host_.members(), options_)) return true;  // a summary visits all groups
     std::vector<Peer> hosts;
     const HostSummary summary = host_.summary();
+    hosts.reserve(summary.hosts.size());
     for (const auto& [id, address] : summary.hosts) hosts.push_back({id, address});
     return admin::is_name_of_member(name, hosts, options_);
   }

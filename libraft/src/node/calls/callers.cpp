@@ -73,7 +73,7 @@ void Callers::drop_cancelled(TimePoint commands_until, const std::function<void(
     if (open.state == Calls::State::ended) continue;
     if (is_command(open.call.kind)) {
       open.deadline = std::min(open.deadline, commands_until);
-      calls_.wait_until(open, open.due_at);
+      calls_.set_due(open, open.due_at);
     } else {
       if (on_dropped) on_dropped(open);
       calls_.end(open, errc::cancelled);
@@ -107,7 +107,7 @@ void NodeCallers::admit(CallRequest&& request, std::error_code refusal, std::siz
   request.call.group = {};  // a node has only one
   if (!refusal) refusal = refusal_of(request, others);
   const bool is_plain = !request.client;
-  if (Calls::Open* const open = take(std::move(request), refusal, is_plain)) calls().wait_until(*open, kNever);
+  if (Calls::Open* const open = take(std::move(request), refusal, is_plain)) calls().set_due(*open, kNever);
 }
 
 std::error_code NodeCallers::refusal_of(CallRequest& request, std::size_t others) {

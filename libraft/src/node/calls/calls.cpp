@@ -64,7 +64,7 @@ Calls::Open& Calls::add(Call&& call, TimePoint begun_at, std::uint64_t client, s
   open.client = &own;
   open.refusal = is_query ? errc::not_caught_up : errc::overloaded;
   if (!is_query) open.call.sequence = ++own.commands;
-  wait_until(open, kNever);
+  set_due(open, kNever);
   refusal ? end(open, refusal) : deliver(own);
   return open;
 }
@@ -191,7 +191,7 @@ bool Calls::name(Open& open, TimePoint now) {
   return true;
 }
 
-void Calls::wait_until(Open& open, TimePoint time) {
+void Calls::set_due(Open& open, TimePoint time) {
   open.due_at = std::min(time, open.deadline);
   if (open.due_at >= open.timer_at) return;
   timers_.add(open.due_at, open.call.id);
@@ -218,7 +218,7 @@ Calls::Open* Calls::next_due(TimePoint now) {
     const bool is_due = now >= open.due_at;
     if (now >= open.deadline || (is_due && open.state == State::away)) return &open;
     if (is_due && open.state == State::paused) make_ready(open);
-    wait_until(open, is_due ? kNever : open.due_at);
+    set_due(open, is_due ? kNever : open.due_at);
   }
   return nullptr;
 }
@@ -231,7 +231,7 @@ void Calls::pause(Open& open, TimePoint now) {
   constexpr std::uint32_t kDoublingsMax = 10;
   const Duration length = setup_.pause_min * (1 << std::min(open.pauses++, kDoublingsMax));
   open.state = State::paused;
-  wait_until(open, now + std::min(length, setup_.pause_max));
+  set_due(open, now + std::min(length, setup_.pause_max));
 }
 
 /// A plain call tells its caller about an overload at once. An ordered one would end its client, so it waits.
@@ -241,7 +241,7 @@ void Calls::fail(Open& open, std::error_code error, TimePoint now) {
     // The later commands in flight have probably overtaken this one too, so all of them go again (go-back-N).
     Client& client = *open.client;
     land(open, State::held);
-    wait_until(open, kNever);
+    set_due(open, kNever);
     if (open.number < client.next) client.overtaker = client.next = open.number;
     deliver(client);
   } else if (is_transient(error) ? open.client != nullptr || is_release : is_release && error == errc::interrupted) {
@@ -299,7 +299,7 @@ void Calls::release(Group& group, TimePoint now) {
             .kind = Call::Kind::release,
             .timeout = kReleaseTimeout,
             .data = group.sessions.take_release()};
-  wait_until(add(std::move(call), now), kNever);
+  set_due(add(std::move(call), now), kNever);
 }
 
 // Ordered clients.
@@ -337,7 +337,7 @@ bool Calls::advance(Client& client, TimePoint now) {
       call.window = static_cast<std::uint32_t>(client.next - client.first + 1);
     } else if (call.wait != Duration::zero()) {
       open.deadline = std::min(open.deadline, deadline_after(now, std::exchange(call.wait, {})));
-      wait_until(open, kNever);
+      set_due(open, kNever);
     }
     client.in_flight_bytes += call.data.size();
     open.begun_at = now;
@@ -405,7 +405,7 @@ void Calls::read_again(Client& client) {
     query.call.kind = Call::Kind::query;
     query.call.max_age = {};
     query.state = State::held;
-    wait_until(query, kNever);
+    set_due(query, kNever);
   }
   client.next = client.first;
 }

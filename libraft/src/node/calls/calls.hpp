@@ -34,7 +34,7 @@ namespace libraft::node {
 
 /// A reference to a call stays valid until the next add(), next_ready(), next_due() or next_ended().
 ///
-/// Invariant: a call that has been given a time with wait_until() has a timer, no later than its deadline.
+/// Invariant: a call that has been given a time with set_due() has a timer, no later than its deadline.
 class LIBRAFT_EXPORT Calls {
  public:
   /// Of one ordered client. Each replica keeps the replies to the calls in flight.
@@ -145,7 +145,7 @@ class LIBRAFT_EXPORT Calls {
   [[nodiscard]] bool name(Open& open, TimePoint now);
   [[nodiscard]] bool lacks_name(const Open& open) const;
   /// Has next_due() return the call at that time, or at its deadline.
-  void wait_until(Open& open, TimePoint time);
+  void set_due(Open& open, TimePoint time);
   /// Returns a call that has reached its deadline, or one that is away and due, or null.
   [[nodiscard]] Open* next_due(TimePoint now);
   /// Lets the call become ready again later.
