@@ -419,14 +419,14 @@ class Agent::Round {
     return {peers_of(hosts.voters, present), peers_of(hosts.learners, present)};
   }
 
-  /// A member keeps its address in the group, unless its host has moved.
+  /// A member keeps its address in the group, unless its host has moved, or the map has refused that address.
   [[nodiscard]] std::vector<Peer> peers_of(const std::vector<NodeId>& hosts, const Configuration& present) const {
     std::vector<Peer> peers;
     for (const NodeId id : hosts) {
       const HostEntry* const host = map_.find(id);
       const Peer* const member = core::find(present, id);
-      const bool keeps =
-          member != nullptr && (host == nullptr || (!host->has_moved && base::has_place(member->address)));
+      const bool is_unmoved = host != nullptr && !host->has_moved && base::has_place(host->address);
+      const bool keeps = member != nullptr && (host == nullptr || (is_unmoved && base::has_place(member->address)));
       peers.push_back({id, keeps ? member->address : host != nullptr ? host->address : std::string()});
     }
     return peers;
