@@ -32,9 +32,11 @@ add_subdirectory(${OLD_SOURCE}/examples examples)
 find_program(RAFTCTL raftctl REQUIRED)
 file(MAKE_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 file(CREATE_LINK ${RAFTCTL} ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/raftctl SYMBOLIC)
+# Two tests expect a bootstrap while a first voter is down, which the changelog rules out.
 add_test(NAME "${OLD_RELEASE}: examples" WORKING_DIRECTORY ${OLD_SOURCE}/tests/cluster
   COMMAND ${CMAKE_COMMAND} -E env KVSERVER=$<TARGET_FILE:kvserver>
-          bash ${OLD_SOURCE}/scripts/python.sh pytest --ctest test_examples.py)
+          bash ${OLD_SOURCE}/scripts/python.sh pytest --ctest test_examples.py
+          -k "not neither_loses_nor_repeats and not start_before_the_imported_one")
 add_test(NAME "${OLD_RELEASE}: kvserver with json and http"
   COMMAND bash ${OLD_SOURCE}/scripts/validate.sh --binary $<TARGET_FILE:kvserver>)
 add_test(NAME "${OLD_RELEASE}: kvserver with wal and tcp"
