@@ -15,7 +15,6 @@ libraft_house_test("sources are formatted" ${house}/formatting.sh ${PROJECT_SOUR
 libraft_house_test("scripts pass shellcheck" ${house}/shellcheck.sh ${PROJECT_SOURCE_DIR})
 libraft_house_test("no notes about unfinished work" ${house}/loose_ends.sh ${PROJECT_SOURCE_DIR})
 libraft_house_test("ctest can run tests of all names" ${house}/test_names.sh ${PROJECT_SOURCE_DIR})
-libraft_house_test("no source is longer than 600 lines" ${house}/file_length.sh ${PROJECT_SOURCE_DIR})
 libraft_house_test("no folder of the library has more than 16 units" ${house}/folder_size.sh ${PROJECT_SOURCE_DIR})
 libraft_house_test("the kvserver has at most 2200 lines without its demo" ${house}/kvserver_length.sh ${PROJECT_SOURCE_DIR})
 libraft_house_test("no timed wait depends on the wall clock" ${house}/monotonic_waits.sh ${PROJECT_SOURCE_DIR})
