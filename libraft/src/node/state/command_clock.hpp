@@ -1,4 +1,4 @@
-// CommandClock: the time of the commands, which is the highest stamp in the log so far. See decision 60.
+// CommandClock: the time of the commands, which is the highest stamp in the log so far. See decision 67.
 #pragma once
 
 #include "codec/reader.hpp"
