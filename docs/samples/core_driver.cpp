@@ -90,7 +90,6 @@ class Driver {
 };
 // end of sample
 
-// sample: cluster
 int main() {
   libraft::Configuration members;
   members.voters = {{{1}, ""}, {{2}, ""}, {{3}, ""}};
@@ -125,4 +124,3 @@ int main() {
   std::cout << "all three nodes applied the command\n";
   return 0;
 }
-// end of sample

@@ -50,7 +50,7 @@ done < <(awk '
   FNR == 1 { is_inside = 0 }
   /^ *```/ { is_inside = $0 ~ /```sh$/; next }
   is_inside { sub(/(^| +)#.*/, ""); if ($0 ~ /[^ ]/) print FILENAME ":" FNR ":::" $0 }
-' ./*.md docs/*.md docs/*/*.md tests/*/README.md)
+' ./*.md docs/*.md docs/*/*.md tests/README.md tests/*/README.md)
 
 [ "$lines" -ge 50 ] || { place=commands.sh && complain "found only $lines commands"; }
 echo "$lines commands, $failures errors"

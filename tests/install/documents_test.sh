@@ -62,7 +62,7 @@ run_document operating/kvserver.md
 run_document using/examples.md
 run 'cmake --preset release && cmake --build build/release' # the guides leave out the tests
 # scripts/test.sh runs the fuzzers, the mutants and the platforms.
-run_document internals/testing.md 's/ -L unit / -L conformance /; s/--minutes 5/--minutes 0.1/; s/--rounds 30/--rounds 2/
+run_document ../tests/README.md 's/ -L unit / -L conformance /; s/--minutes 5/--minutes 0.1/; s/--rounds 30/--rounds 2/
   /^scripts.fuzz.sh/d; /^scripts.mutants.sh/d; /^scripts.platforms.sh/d'
 run_document operating/performance.md "s,results.jsonl,$scratch/results.jsonl,; s,picture.svg,$scratch/picture.svg,
   s,--rounds 3,--rounds 1,; s,--rounds 10,--rounds 2,; s,--seconds 60,--seconds 2,"

@@ -93,7 +93,6 @@ TEST_CASE("the bytes of the kinds and fields of version 10 are fixed, and no oth
   }
 }
 
-// docs/internals/formats.md shows these bytes.
 TEST_CASE("the bytes of an entry with a configuration in version 2 are fixed") {
   const Peer first{{1}, "a:1", {0x11}};
   const Peer second{{2}, "b:1", {}};
