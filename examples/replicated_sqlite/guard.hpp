@@ -12,7 +12,7 @@
 inline constexpr int kRowBytesMax = 10'000'000;
 
 // Returns the name and the number of arguments of each function that is not known to be deterministic. The clock is
-// that of the command, and the counters begin anew with each connection.
+// that of the command, and the counters begin anew with each command.
 inline std::set<std::pair<std::string, int>> unsafe_functions() {
   const char* const sql = R"(
       SELECT name, narg FROM pragma_function_list WHERE NOT builtin OR name LIKE 'sqlite%' OR NOT (
@@ -30,17 +30,19 @@ inline std::set<std::pair<std::string, int>> unsafe_functions() {
   return functions;
 }
 
+// Is the authorizer of the statements of clients.
+inline int authorize(void*, int action, const char* first, const char* second, const char*, const char*) {
+  // The codes up to SQLITE_INSERT create, drop and change ordinary tables, indexes, triggers and views.
+  static const std::set<int> allowed{SQLITE_READ,    SQLITE_SELECT,  SQLITE_UPDATE,   SQLITE_ALTER_TABLE,
+                                     SQLITE_REINDEX, SQLITE_ANALYZE, SQLITE_FUNCTION, SQLITE_RECURSIVE};
+  for (const char* name : {"raft", "sqlite_sequence"}) {  // the second one is for AUTOINCREMENT, which can run out
+    if (sqlite3_stricmp(first, name) == 0 || sqlite3_stricmp(second, name) == 0) return SQLITE_DENY;
+  }
+  return action <= SQLITE_INSERT || allowed.contains(action) ? SQLITE_OK : SQLITE_DENY;
+}
+
 // The limits count steps and bytes, not time, so a statement exceeds them on all nodes or on none.
 inline void guard(sqlite3* database) {
-  const auto authorize = [](void*, int action, const char* first, const char* second, const char*, const char*) {
-    // The codes up to SQLITE_INSERT create, drop and change ordinary tables, indexes, triggers and views.
-    static const std::set<int> allowed{SQLITE_READ,    SQLITE_SELECT,  SQLITE_UPDATE,   SQLITE_ALTER_TABLE,
-                                       SQLITE_REINDEX, SQLITE_ANALYZE, SQLITE_FUNCTION, SQLITE_RECURSIVE};
-    for (const char* name : {"raft", "sqlite_sequence"}) {  // the second one is for AUTOINCREMENT, which can run out
-      if (sqlite3_stricmp(first, name) == 0 || sqlite3_stricmp(second, name) == 0) return SQLITE_DENY;
-    }
-    return action <= SQLITE_INSERT || allowed.contains(action) ? SQLITE_OK : SQLITE_DENY;
-  };
   sqlite3_set_authorizer(database, authorize, nullptr);
   // The authorizer does not see the functions in a DEFAULT clause, so they are replaced.
   const auto refuse = [](sqlite3_context* call, int, sqlite3_value**) {

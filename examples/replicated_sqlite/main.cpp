@@ -28,10 +28,9 @@ HttpReply reply_of(const std::string& text) {
   return {std::stoi(text), text.substr(4), {}, "text/plain"};
 }
 
-HttpReply query(const std::string& file, const std::string& sql) try {
-  const Database database = open(file);
-  run(database, "PRAGMA query_only = ON; BEGIN");
-  return reply_of(execute(database, sql));
+HttpReply query(const ReplicatedDatabase& database, const std::string& sql) try {
+  thread_local Reader reader(database);
+  return reply_of(reader.query(sql));
 } catch (const std::exception&) {  // it would end the process in a thread of Asio
   return error_reply(500, "internal", "The database cannot be read.");
 }
@@ -100,7 +99,9 @@ void serve(std::uint64_t number, bool joins) {
     options.stamps_commands = true;
   };
   asio::thread_pool readers(4);  // for queries; a client that waits for the cluster needs no thread
-  const auto node = libraft::start_node(setup, std::make_unique<ReplicatedDatabase>(name + ".db")).value();
+  auto machine = std::make_unique<ReplicatedDatabase>(name + ".db");
+  const ReplicatedDatabase& database = *machine;
+  const auto node = libraft::start_node(setup, std::move(machine)).value();
 
   const std::string url = "http://127.0.0.1:" + std::to_string(8020 + number);
   const libraft::AdminPages pages(*node, {.port_offset = 1000});
@@ -112,8 +113,8 @@ void serve(std::uint64_t number, bool joins) {
     });
   });
   server.route("POST", "/query", [&](const HttpRequest& request, const HttpAnswer& answer) {
-    auto read = [&name, sql = std::string(request.body), answer](std::error_code error, libraft::LogIndex) {
-      answer(error ? error_reply(error) : query(name + ".db", sql));
+    auto read = [&database, sql = std::string(request.body), answer](std::error_code error, libraft::LogIndex) {
+      answer(error ? error_reply(error) : query(database, sql));
     };
     // Then this node has executed everything that was acknowledged before.
     node->async_read_index(asio::bind_executor(readers, std::move(read)));
@@ -129,7 +130,8 @@ void serve(std::uint64_t number, bool joins) {
 }
 
 int main(int argc, char** argv) try {
-  ::umask(0077);  // SQLite makes its files readable for all
+  ::umask(0077);                               // SQLite makes its files readable for all
+  sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);  // otherwise all threads share a mutex for each allocation
   if (argc == 3 && std::string(argv[1]) == "--import") {
     import_database(argv[2]);
     return 0;

@@ -11,6 +11,7 @@
 
 #include <sqlite3.h>
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <cstdlib>
@@ -18,7 +19,9 @@
 #include <format>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
+#include <utility>
 
 // Gives SQLite the time of the command, because the clocks of the nodes differ.
 struct CommandClock : sqlite3_vfs {
@@ -86,26 +89,8 @@ class ReplicatedDatabase final : public libraft::StateMachine, private libraft::
     run(database_, "PRAGMA journal_mode = WAL; CREATE TABLE IF NOT EXISTS raft AS SELECT 0 AS applied");
   }
   void apply(libraft::ApplyBatch& batch) override {
-    static CommandClock clock;
-    const std::string set_applied = "UPDATE raft SET applied = ";
-    const int enforces_keys =
-        std::stoi(run(database_, "SELECT sum(name = 'foreign_keys') FROM pragma_table_info('raft')"));
-    for (auto& command : batch) {
-      std::string sql(command.command());
-      clock.unix_time = command.time().time_since_epoch() / std::chrono::seconds(1);
-      // In the log of an earlier release, the time precedes the statements.
-      if (command.time() == libraft::WallTime{}) {
-        clock.unix_time = std::strtoll(sql.c_str(), nullptr, 10) % 253'402'300'800;  // up to the year 9999
-        sql.erase(0, sql.find(' ') + 1);
-      }
-      // In a new connection, nothing depends on earlier commands, which a restarted node does not execute again.
-      const Database database = open(file_, clock.zName);
-      run(database, "BEGIN; " + set_applied + std::to_string(command.id().index.value));
-      // Not earlier, because a key of a client that refers to the table "raft" would fail that update.
-      sqlite3_db_config(database.get(), SQLITE_DBCONFIG_ENABLE_FKEY, enforces_keys, nullptr);
-      command.reply(execute(database, sql));
-    }
-    run(database_, set_applied + std::to_string(batch.last().index.value));
+    apply_all({batch.begin(), batch.end()});
+    run(database_, "UPDATE raft SET applied = " + std::to_string(batch.last().index.value));
   }
   std::optional<libraft::LogIndex> durable_index() const override {
     return libraft::LogIndex{std::stoull(run(database_, "SELECT applied FROM raft"))};
@@ -134,7 +119,9 @@ class ReplicatedDatabase final : public libraft::StateMachine, private libraft::
   std::error_code restore(libraft::SnapshotReader& snapshot) override {
     const std::string received = file_ + ".received";
     if (const auto error = libraft::read_to_file(snapshot, received)) return error;
+    writer_.reset();
     const std::error_code error = copy(open(received), database_);
+    ++generation_;
     std::filesystem::remove(received);
     // A cluster that starts from a backup begins at another index than the one in the data.
     if (!error) run(database_, "UPDATE raft SET applied = " + std::to_string(snapshot.meta().last.index.value));
@@ -142,6 +129,74 @@ class ReplicatedDatabase final : public libraft::StateMachine, private libraft::
   }
 
  private:
-  std::string file_;
-  Database database_;
+  friend class Reader;
+
+  // Executes the commands in one transaction. A command that fails, or needs a new connection, rolls back its
+  // predecessors too. They are then repeated and committed, so no command runs more than twice.
+  void apply_all(std::span<libraft::AppliedCommand> commands) {
+    std::size_t first = 0;  // of the open transaction
+    for (std::size_t next = 0; next < commands.size();) {
+      std::optional<std::string> reply = execute(commands[next], next + 1 < commands.size());
+      if (!reply || !reply->starts_with("200")) apply_all(commands.subspan(first, next - first));
+      if (reply) {
+        commands[next++].reply(std::move(*reply));
+      } else {
+        writer_.reset();
+      }
+      if (!writer_ || !writer_->has_transaction()) first = next;
+    }
+  }
+
+  std::optional<std::string> execute(const libraft::AppliedCommand& command, bool has_successor) {
+    static CommandClock clock;
+    std::string sql(command.command());
+    clock.unix_time = command.time().time_since_epoch() / std::chrono::seconds(1);
+    // In the log of an earlier release, the time precedes the statements.
+    if (command.time() == libraft::WallTime{}) {
+      clock.unix_time = std::strtoll(sql.c_str(), nullptr, 10) % 253'402'300'800;  // up to the year 9999
+      sql.erase(0, sql.find(' ') + 1);
+    }
+    if (!writer_) writer_.emplace(open(file_, clock.zName));
+    std::optional<std::string> reply = writer_->apply(sql, command.id().index.value, has_successor);
+    if (writer_->is_spent()) {
+      writer_.reset();
+      if (reply && reply->starts_with("200")) ++generation_;
+    }
+    return reply;
+  }
+
+  const std::string file_;
+  Database database_;                 // executes no statement of a client
+  std::optional<Connection> writer_;  // executes the commands, and no query
+  // Rises after the schema or the statistics may have changed. SQLite does not tell other connections of the latter.
+  std::atomic<std::uint64_t> generation_ = 0;
+};
+
+// Answers queries on one thread, while the node applies commands on another.
+class Reader {
+ public:
+  explicit Reader(const ReplicatedDatabase& source) : source_(source) {}
+
+  // Returns the status and the text of the HTTP reply. Throws if the database cannot be read.
+  std::string query(const std::string& sql) {
+    const std::uint64_t generation = source_.generation_;
+    if (std::exchange(generation_, generation) != generation) kept_.reset();
+    std::optional<std::string> reply;
+    while (!reply) {
+      std::unique_ptr<Connection> connection = std::move(kept_);  // an exception closes it
+      if (!connection) {
+        const Database database = open(source_.file_);
+        run(database, "PRAGMA query_only = ON");
+        connection = std::make_unique<Connection>(database);
+      }
+      reply = connection->query(sql);
+      if (!connection->is_spent()) kept_ = std::move(connection);
+    }
+    return *std::move(reply);
+  }
+
+ private:
+  const ReplicatedDatabase& source_;
+  std::unique_ptr<Connection> kept_;
+  std::uint64_t generation_ = 0;  // that of the source before `kept_` was opened
 };

@@ -111,8 +111,9 @@ Subject database() {
   const auto folder = std::make_shared<libraft::test::TemporaryDirectory>();
   const auto file = [folder](NodeId id) { return *folder / std::to_string(id.value); };
   return {[file](NodeId id) { return std::make_unique<replicated_sqlite::ReplicatedDatabase>(file(id)); }, sql_command,
-          [file](StateMachine&, NodeId id) {
-            return replicated_sqlite::query(file(id), "SELECT at, hex(text) FROM t").body;
+          [](StateMachine& it, NodeId) {
+            replicated_sqlite::Reader reader(static_cast<replicated_sqlite::ReplicatedDatabase&>(it));
+            return reader.query("SELECT at, hex(text) FROM t");
           }};
 }
 #endif
