@@ -1,6 +1,7 @@
 // A replicated SQLite database. docs/using/examples.md explains it, and shows how to run and use it.
 #include "connection.hpp"
 #include "import_check.hpp"
+#include "page_check.hpp"
 #include "replicated_database.hpp"
 
 #include <libraft/admin/admin_pages.hpp>
@@ -18,6 +19,7 @@
 
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 #include <iostream>
 #include <random>
 #include <string>
@@ -72,9 +74,16 @@ void import_database(const std::string& file) {
   if (!restored) throw std::runtime_error(reason);
 }
 
-// Keeps other users out of the database of a node, and refuses a damaged one.
+// Keeps other users out of the database of a node, and refuses a damaged one. Later damage ends the process.
 void check_database(const std::string& name) try {
   for (const char* file : {".db", ".db-wal", ".db-shm"}) ::chmod((name + file).c_str(), 0600);
+  const std::string verdict = name + ".db.damaged";  // the next process would trust the damaged page
+  if (std::filesystem::exists(verdict)) throw std::runtime_error("a page has changed on the disk, says " + verdict);
+  check_pages(name + ".db", [name, verdict] {
+    std::ofstream(verdict).close();
+    std::cerr << name << ".db is damaged: a page has changed on the disk.\n";
+    std::_Exit(1);
+  });
   const Database database = open(name + ".db");
   const std::string found = run(database, "PRAGMA ignore_check_constraints = ON; PRAGMA integrity_check(1)");
   if (found != "ok\n") throw std::runtime_error(found);

@@ -187,6 +187,24 @@ def test_the_database_is_private_and_a_damaged_one_stops_its_node(shell):
     assert "start this node with --join" in shell.run("replicated_sqlite", 2, status=1)
 
 
+def test_a_node_serves_no_value_that_was_damaged_while_it_ran(shell):
+    service = Service(shell, "replicated_sqlite", 8020)
+    leader = service.leader()
+    hit = next(number for number in NUMBERS if number != leader)
+    assert service.post(leader, "execute", "CREATE TABLE t (x); INSERT INTO t VALUES ('luffy')").status == 200
+    wait_until(lambda: service.post(hit, "query", "SELECT x FROM t").text == "luffy\n", "it has the row")
+    with open(shell.cwd / f"sqlite-{hit}.db-wal", "r+b") as file:
+        file.seek(file.read().rindex(b"luffy"))
+        file.write(b"fluff")
+
+    assert service.post(leader, "execute", "CREATE TABLE u (x)").status == 200  # no cache has the row afterwards
+    assert service.post(hit, "query", "SELECT x FROM t").status != 200
+    assert service.running[hit].wait(timeout=60) == 1
+    assert f"sqlite-{hit}.db is damaged" in service.running[hit].output()
+    assert "start this node with --join" in shell.run("replicated_sqlite", hit, status=1)
+    assert service.post(leader, "query", "SELECT x FROM t").text == "luffy\n"
+
+
 def test_the_database_starts_from_an_ordinary_file_and_leaves_it_unchanged(shell):
     def run_import(name, status=1):
         return shell.run("replicated_sqlite", "--import", name, status=status)
