@@ -2,10 +2,10 @@
 #include "node/node.hpp"
 #include "platform/compiler.hpp"
 #include "platform/condition.hpp"
-#include "runtime/asio_runtime.hpp"
 #include "runtime/client_gate.hpp"
 #include "runtime/leadership_board.hpp"
 #include "runtime/node_factory.hpp"
+#include "runtime/single_runtime.hpp"
 
 #include <libraft/raft_node.hpp>
 
@@ -129,12 +129,11 @@ class RaftNode::Impl {
         runtime(std::move(given)),
         node(std::move(options), std::move(components), *runtime, completed(std::move(setup))) {
     runtime->gate = clients;
-    runtime->attach(node);
     leadership->attach({[this](std::string reason) {
                           node.abort({errc::state_machine_failed, std::move(reason)});
                         },
                         [this] { return runtime->is_needed_here(); }, logger});
-    runtime->watch(node, logger);
+    runtime->attach(node, logger);
   }
 
   [[nodiscard]] node::Setup completed(node::Setup setup) {
@@ -149,7 +148,7 @@ class RaftNode::Impl {
   static void end(std::unique_ptr<Impl>& impl) {
     // A lane that runs ends the stop after close_timeout by itself.
     constexpr std::chrono::seconds kLanePatience{5};
-    impl->runtime->unwatch();
+    impl->runtime->detach();
     impl->leadership->attach({});
     if (end_within(impl, std::min(impl->node.options().close_timeout, kForever) + kLanePatience)) return;
     if (impl->logger && impl->logger->is_enabled(LogLevel::error)) {
@@ -223,7 +222,7 @@ class RaftNode::Impl {
 Result<std::unique_ptr<RaftNode>> RaftNode::create(NodeOptions options, Components components, Executors executors,
                                                    std::string* reason) {
   const auto make_runtime = [&executors, logger = components.logger] {
-    return std::make_unique<runtime::AsioRuntime>(executors, logger);
+    return std::make_unique<runtime::SingleRuntime>(executors, logger);
   };
   auto node = detail::NodeFactory::create(std::move(options), std::move(components), make_runtime, {});
   if (reason != nullptr) *reason = node ? std::string() : node.error().reason;

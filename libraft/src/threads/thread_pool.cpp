@@ -5,6 +5,7 @@
 #include "platform/processors.hpp"
 
 #include <algorithm>
+#include <cstdint>
 #include <exception>
 #include <string>
 #include <system_error>
@@ -111,9 +112,8 @@ void ThreadPool::work() {
   if (active_ <= options_.active_max) {
     context_.run_one();
   } else if (context_.poll_one() == 0) {
-    return rest();
+    rest();
   }
-  functions_run_.fetch_add(1, std::memory_order_relaxed);
 }
 
 void ThreadPool::rest() {
@@ -139,7 +139,7 @@ void ThreadPool::wake() {
 
 void ThreadPool::help() {
   try {
-    functions_run_.fetch_add(context_.run_one_for(std::chrono::milliseconds(100)), std::memory_order_relaxed);
+    context_.run_one_for(std::chrono::milliseconds(100));
   } catch (...) {
     report_exception();
   }

@@ -18,7 +18,6 @@
 #include <atomic>
 #include <chrono>
 #include <cstddef>
-#include <cstdint>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -50,10 +49,6 @@ class LIBRAFT_EXPORT ThreadPool {
     std::chrono::nanoseconds relief_delay_max = std::chrono::milliseconds(4);
     std::string name = "raft";  ///< of the threads, before their number
   };
-  struct Activity {
-    std::size_t active_threads = 0;
-    std::uint64_t functions_run = 0;
-  };
 
   /// Returns the pool of this process. It ends with the last copy of the pointer, which must not be destroyed on a
   /// thread of the pool. Throws std::system_error if a thread cannot be created.
@@ -70,20 +65,23 @@ class LIBRAFT_EXPORT ThreadPool {
   ThreadPool& operator=(const ThreadPool&) = delete;
 
   [[nodiscard]] Executor executor() { return context_.get_executor(); }
-  [[nodiscard]] Activity activity() const { return {active_, functions_run_.load(std::memory_order_relaxed)}; }
+  [[nodiscard]] std::size_t active_threads() const { return active_; }
+  /// True if a function of schedule() has not begun, or an Unwatched exists.
+  [[nodiscard]] bool has_unwatched_work() const { return unwatched_ > 0; }
 
   /// Runs `function` on `target`, which is executor() or a strand on it, but never inside this call. If an active
   /// thread of the pool calls this, no other thread wakes.
   template <class Target, class Function>
   void schedule(const Target& target, Function function) {
-    if (is_active_here()) return asio::defer(target, std::move(function));
-    // Both come before the post, because the pool may be destroyed as soon as the function has run.
-    ++unwatched_;
-    wake();
-    asio::post(target, [this, function = std::move(function)]() mutable {
+    auto counted = [this, function = std::move(function)]() mutable {
       --unwatched_;
       function();
-    });
+    };
+    // Both come before the post, because the pool may be destroyed as soon as the function has run.
+    ++unwatched_;
+    if (is_active_here()) return asio::defer(target, std::move(counted));
+    wake();
+    asio::post(target, std::move(counted));
   }
   /// Wakes a resting thread if none is active. Call it when you post urgent work without schedule().
   void wake();
@@ -139,12 +137,11 @@ class LIBRAFT_EXPORT ThreadPool {
   void report(std::string_view what, std::string_view detail = {}) noexcept;
 
   const Options options_;
-  std::atomic<std::size_t> unwatched_{0};  // Unwatched objects, and functions from other threads that have not begun
+  std::atomic<std::size_t> unwatched_{0};  // Unwatched objects, and scheduled functions that have not begun
   platform::Alarm alarm_;
   asio::io_context context_;
   asio::executor_work_guard<Executor> work_{context_.get_executor()};
-  std::atomic<std::size_t> active_{0};  // threads that neither rest nor block
-  std::atomic<std::uint64_t> functions_run_{0};
+  std::atomic<std::size_t> active_{0};             // threads that neither rest nor block
   std::atomic<bool> has_reported_refusal_{false};  // since the last thread has started
 
   std::mutex mutex_;

@@ -32,8 +32,8 @@ void TimerQueue::wait() {
   wait_ends_ = armed_.empty() ? kNever : armed_.begin()->first;
   if (wait_ends_ == kNever) return;
   system_timer_.expires_at(std::chrono::steady_clock::time_point(wait_ends_.time_since_epoch()));
-  system_timer_.async_wait([self = shared_from_this(), number = ++waits_](std::error_code) {
-    if (number == self->waits_) self->on_wait_ended();
+  system_timer_.async_wait([weak = weak_from_this(), number = ++waits_](std::error_code) {
+    if (const auto self = weak.lock(); self && number == self->waits_) self->on_wait_ended();
   });
 }
 

@@ -16,7 +16,9 @@
 
 namespace libraft::threads {
 
-/// Use it on its strand only. Invariant: a wait runs while a timer is armed, and ends no later than the first one.
+/// Use it on its strand only. Any thread may let go of it while no timer is armed.
+///
+/// Invariant: a wait runs while a timer is armed, and ends no later than the first one.
 class LIBRAFT_EXPORT TimerQueue : public std::enable_shared_from_this<TimerQueue> {
  public:
   /// It must not be armed when it is destroyed.

@@ -2,9 +2,11 @@
 
 #include "platform/compiler.hpp"
 
+#include <asio/dispatch.hpp>
 #include <asio/post.hpp>
 
 #include <algorithm>
+#include <exception>
 #include <future>
 #include <utility>
 
@@ -21,6 +23,8 @@ constexpr int kBatchesOfVisit = 4;
 constexpr std::size_t kFollowUps = 2;
 /// With more actors in the queue, the processor is the limit.
 constexpr std::size_t kBacklogActors = 8;
+/// Enough for what a turn has caused to end. If work is still left then, the pool needs another thread anyway.
+constexpr int kYieldsMax = 2;
 
 }  // namespace
 
@@ -28,7 +32,12 @@ Worker::Worker(std::shared_ptr<ThreadPool> pool, std::shared_ptr<Backlog> backlo
     : pool_(std::move(pool)),
       backlog_(std::move(backlog)),
       strand_(asio::make_strand(pool_->executor())),
-      executor_(strand_) {}
+      executor_(*strand_) {}
+
+Worker::Worker(std::shared_ptr<ThreadPool> pool, const asio::any_io_executor& given)
+    : pool_(std::move(pool)),
+      strand_(given ? std::nullopt : std::optional(asio::make_strand(pool_->executor()))),
+      executor_(given ? asio::any_io_executor(asio::make_strand(given)) : *strand_) {}
 
 Worker::~Worker() {
   const ThreadPool::Blocking blocking;
@@ -36,18 +45,25 @@ Worker::~Worker() {
   changed_.wait(lock, [this] { return !has_turn_ && runners_ == 0; });
 }
 
-void Worker::watch(std::shared_ptr<Logger> logger, std::string name) {
-  watchdog_.emplace(Watchdog::Subject{executor_, pool_, std::move(logger), std::move(name)});
+void Worker::watch(std::shared_ptr<Logger> logger, std::string name, std::function<bool()> is_in_use) {
+  watchdog_.emplace(Watchdog::Subject{executor_, strand_ ? pool_ : nullptr, std::move(logger), std::move(name),
+                                      std::move(is_in_use)});
 }
 
 bool Worker::is_in_turn() const {
   return in_turn == this;
 }
 
+bool Worker::is_on_strand() const {
+  if (is_in_turn()) return true;
+  if (strand_) return strand_->running_in_this_thread();
+  return executor_.target<asio::strand<asio::any_io_executor>>()->running_in_this_thread();
+}
+
 // Calls.
 
 void Worker::post(const Call& call) {
-  if (is_in_turn() || strand_.running_in_this_thread()) {
+  if (is_on_strand()) {
     append(call);
     if (call.actor != visited_) make_ready(*call.actor);
     return;
@@ -59,7 +75,7 @@ void Worker::post(const Call& call) {
 }
 
 void Worker::post_in_order(const Call& call) {
-  if (has_posted_arrivals_.load(std::memory_order_relaxed) && (is_in_turn() || strand_.running_in_this_thread())) {
+  if (has_posted_arrivals_.load(std::memory_order_relaxed) && is_on_strand()) {
     {
       const std::lock_guard lock(mutex_);
       taken_.swap(arrivals_);
@@ -94,7 +110,9 @@ void Worker::make_ready(Actor& actor) {
 }
 
 void Worker::schedule_turn() {
-  if (!std::exchange(has_turn_, true)) pool_->schedule(strand_, [this] { turn(); });
+  if (is_closed_ || std::exchange(has_turn_, true)) return;
+  const auto next = [this] { turn(); };
+  strand_ ? pool_->schedule(*strand_, next) : void(asio::post(executor_, next));
 }
 
 // Turns.
@@ -167,12 +185,18 @@ void Worker::visit(Actor& actor) {
       try {
         call.function(actor, call.argument);
       } catch (...) {  // of a handler of the user
-        pool_->report_exception();
+        report_exception();
       }
     }
   }
   visited_ = nullptr;
   make_ready(actor);
+}
+
+/// An executor of the user gets the exception, as from any other function that it runs.
+void Worker::report_exception() {
+  if (strand_) return pool_->report_exception();
+  asio::post(executor_, [thrown = std::current_exception()] { std::rethrow_exception(thrown); });
 }
 
 /// The next turn is queued behind the jobs. If one of them blocks, that turn has the rest of them run.
@@ -186,7 +210,8 @@ void Worker::end_turn() {
   }
   has_turn_ = false;
   knows_of_turn_ = !short_jobs_.empty() || !ready_.empty() || !arrivals_.empty() || !finished_.empty();
-  knows_of_turn_ ? schedule_turn() : changed_.notify_all();
+  if (knows_of_turn_) schedule_turn();
+  if (!has_turn_) changed_.notify_all();
 }
 
 // Jobs.
@@ -215,9 +240,24 @@ void Worker::run_short_jobs() {
 }
 
 void Worker::run_long(const Job& job) {
-  pool_->schedule(pool_->executor(), [run = prepare(job)] {
-    const ThreadPool::Blocking blocking;
-    run();
+  ++job.run.actor->jobs_;
+  schedule_long(job, kYieldsMax);
+}
+
+/// The job yields to the functions that wait, such as the sending of its entries, so that no thread must wake for them.
+/// Afterwards, its thread goes on with the result.
+void Worker::schedule_long(const Job& job, int yields_left) {
+  pool_->schedule(pool_->executor(), [this, job, yields_left] {
+    if (yields_left > 0 && pool_->has_unwatched_work()) return schedule_long(job, yields_left - 1);
+    {
+      const ThreadPool::Blocking blocking(Relief::on_input);
+      job.run.function(*job.run.actor, job.run.argument);
+    }
+    std::unique_lock lock(mutex_);
+    const bool begins_turn = strand_ && !is_closed_ && !std::exchange(has_turn_, true);
+    finish(job, arrivals_);
+    lock.unlock();
+    if (begins_turn) asio::dispatch(*strand_, [this] { turn(); });
   });
 }
 
@@ -244,6 +284,11 @@ void Worker::wait_for_jobs(const Actor& actor) {
 }
 
 bool Worker::wait_for_calls(Actor& actor) {
+  if (!strand_) {
+    std::unique_lock lock(mutex_);
+    changed_.wait(lock, [this] { return !has_turn_; });
+    return actor.jobs_ == 0;
+  }
   std::promise<bool> is_idle;
   std::function<void()> check;
   check = [&] {
@@ -253,11 +298,22 @@ bool Worker::wait_for_calls(Actor& actor) {
                            std::any_of(finished_.begin(), finished_.end(), is_own);
     const bool has_jobs = actor.jobs_ != 0;
     lock.unlock();
-    has_calls ? pool_->schedule(strand_, [&check] { check(); }) : std::promise(std::move(is_idle)).set_value(!has_jobs);
+    has_calls ? pool_->schedule(*strand_, [&check] { check(); })
+              : std::promise(std::move(is_idle)).set_value(!has_jobs);
   };
   std::future<bool> result = is_idle.get_future();
-  pool_->schedule(strand_, [&check] { check(); });
+  pool_->schedule(*strand_, [&check] { check(); });
   return result.get();
+}
+
+bool Worker::wait_idle(const Actor* actor, Duration limit) {
+  std::unique_lock lock(mutex_);
+  return changed_.timed_wait(lock, limit, [&] { return !has_turn_ && (actor == nullptr || actor->jobs_ == 0); });
+}
+
+void Worker::close() {
+  const std::lock_guard lock(mutex_);
+  is_closed_ = true;
 }
 
 }  // namespace libraft::threads

@@ -1,10 +1,11 @@
-// Worker: one loop that serves many actors, such as the groups of a host and their connections.
+// Worker: one loop that serves actors: a single node, or many groups of a host and their connections.
 //
 // A turn visits a few actors on the strand. Then the same thread leaves the strand, and runs the short jobs of these
 // actors that may block, while their data are still in its cache. If such a job does block, another thread of the pool
 // goes on with the next turn (docs/decisions/0035).
 #pragma once
 
+#include "platform/condition.hpp"
 #include "threads/backlog.hpp"
 #include "threads/thread_pool.hpp"
 #include "threads/timer_queue.hpp"
@@ -17,7 +18,6 @@
 
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -68,6 +68,8 @@ class LIBRAFT_EXPORT Worker {
 
   /// `backlog` learns how long actors wait, and may be null.
   explicit Worker(std::shared_ptr<ThreadPool> pool, std::shared_ptr<Backlog> backlog = nullptr);
+  /// Runs its turns on `given` unless that is empty. Only then may `pool` be null, if no job needs it.
+  Worker(std::shared_ptr<ThreadPool> pool, const asio::any_io_executor& given);
   /// No actor has work. Do not call it on a thread of the pool that must not block.
   ~Worker();
   Worker(const Worker&) = delete;
@@ -78,8 +80,13 @@ class LIBRAFT_EXPORT Worker {
   [[nodiscard]] const asio::any_io_executor& executor() const { return executor_; }
   /// Returns true if the calling thread runs a call of an actor of this worker.
   [[nodiscard]] bool is_in_turn() const;
-  /// Logs it if the strand no longer runs. Call it before other threads use the worker.
-  void watch(std::shared_ptr<Logger> logger, std::string name);
+  /// Returns true if the calling thread runs the strand, in a turn or between two.
+  [[nodiscard]] bool is_on_strand() const;
+  /// Returns true if the turns run on an executor of the user.
+  [[nodiscard]] bool is_on_given() const { return !strand_; }
+  /// Logs it if the strand no longer runs, until unwatch(). Call it before other threads use the worker.
+  void watch(std::shared_ptr<Logger> logger, std::string name, std::function<bool()> is_in_use = {});
+  void unwatch() { watchdog_->end(); }
   [[nodiscard]] bool is_stuck() const { return watchdog_ && watchdog_->is_stuck(); }
   /// Within a call, returns when that began, which is cheaper than reading the clock.
   [[nodiscard]] Clock::time_point now() const { return is_in_turn() ? now_ : Clock::now(); }
@@ -96,7 +103,7 @@ class LIBRAFT_EXPORT Worker {
   [[nodiscard]] Clock::duration mean_wait() const { return mean_wait_; }
   /// Runs a job that is expected to be short after this turn.
   void run_short(const Job& job);
-  /// Runs a job that is expected to be long beside the loop.
+  /// Runs a job that is expected to be long. Another thread goes on with the loop as soon as that has work.
   void run_long(const Job& job);
   /// Returns a function that runs the job. Any thread may call that, once.
   [[nodiscard]] std::function<void()> prepare(const Job& job);
@@ -109,7 +116,13 @@ class LIBRAFT_EXPORT Worker {
   void wait_for_jobs(const Actor& actor);
   /// Waits until the actor has no calls, and until the functions that are on the strand now have run. Returns true if
   /// it has no jobs either. Then it may be destroyed.
+  ///
+  /// An executor of the user may have ended for lack of work. There, it only waits until no turn is left.
   bool wait_for_calls(Actor& actor);
+  /// Waits until no turn is left, nor a job of `actor` unless that is null. Returns false after `limit`.
+  [[nodiscard]] bool wait_idle(const Actor* actor, Duration limit);
+  /// Begins no further turn, so that the worker never uses its executor again.
+  void close();
 
  private:
   static constexpr std::uint32_t kNone = UINT32_MAX;
@@ -133,13 +146,15 @@ class LIBRAFT_EXPORT Worker {
   void visit(Actor& actor);
   void end_turn();
   void run_short_jobs();
+  void schedule_long(const Job& job, int yields_left);
+  void report_exception();
   /// Call these with the lock.
   void finish(const Job& job, std::vector<Call>& into);
   void schedule_turn();
 
   const std::shared_ptr<ThreadPool> pool_;  // first, because the strand must end before it
   const std::shared_ptr<Backlog> backlog_;
-  const asio::strand<ThreadPool::Executor> strand_;
+  const std::optional<asio::strand<ThreadPool::Executor>> strand_;  // none on an executor of the user
   const asio::any_io_executor executor_;
   const std::shared_ptr<TimerQueue> timers_ = std::make_shared<TimerQueue>(executor_);
 
@@ -157,13 +172,14 @@ class LIBRAFT_EXPORT Worker {
   bool knows_of_turn_ = false;  // spares the lock; implies `has_turn_`
 
   std::mutex mutex_;
-  std::condition_variable changed_;
+  platform::Condition changed_;
   // By mutex_:
   std::vector<Call> arrivals_;
   std::vector<Call> finished_;  // the `done` of short jobs
   std::deque<Job> short_jobs_;
   std::size_t runners_ = 0;  // calls of run_short_jobs() that have not returned
   bool has_turn_ = false;
+  bool is_closed_ = false;
   std::atomic<bool> has_posted_arrivals_ = false;  // the strand reads it without the lock
 
   std::optional<Watchdog> watchdog_;

@@ -1,7 +1,7 @@
 // async_answer: a small asynchronous request for the tests of handlers.
 #pragma once
 
-#include "runtime/asio_runtime.hpp"
+#include "runtime/single_runtime.hpp"
 
 #include <libraft/detail/handler_operation.hpp>
 
@@ -15,9 +15,9 @@ namespace libraft::runtime {
 
 /// An operation that has its result at once: still the handler must come later, from the queue.
 template <class Token>
-auto async_answer(AsioRuntime& runtime, std::error_code error, std::string text, Token&& token) {
+auto async_answer(SingleRuntime& runtime, std::error_code error, std::string text, Token&& token) {
   return asio::async_initiate<Token, void(std::error_code, std::string)>(
-      [](auto handler, AsioRuntime* queue, std::error_code e, std::string t) {
+      [](auto handler, SingleRuntime* queue, std::error_code e, std::string t) {
         using Operation = detail::HandlerOperation<decltype(handler), std::error_code, std::string>;
         Operation::create(std::move(handler), *queue)(e, std::move(t));
       },

@@ -1,5 +1,5 @@
 // Handlers that are coroutines. In a file of its own: coroutines compile slowly.
-#include "runtime/asio_runtime.hpp"
+#include "runtime/single_runtime.hpp"
 #include "support/catch.hpp"
 #include "unit/runtime/async_answer.hpp"
 
@@ -26,7 +26,7 @@ using asio::deferred;
 using asio::experimental::deferred;
 #endif
 
-asio::awaitable<std::string> ask_thrice(AsioRuntime& runtime) {
+asio::awaitable<std::string> ask_thrice(SingleRuntime& runtime) {
   std::string all;
   for (int i = 0; i < 3; ++i) all += co_await async_answer(runtime, {}, "yes ", asio::use_awaitable);
   auto later = async_answer(runtime, {}, "deferred", deferred);
@@ -40,13 +40,13 @@ asio::awaitable<std::string> ask_thrice(AsioRuntime& runtime) {
 }
 
 TEST_CASE("a coroutine on the node's executor") {
-  AsioRuntime runtime({}, nullptr);
+  SingleRuntime runtime({}, nullptr);
   auto result = asio::co_spawn(runtime.executor(), ask_thrice(runtime), asio::use_future);
   CHECK(result.get() == "yes yes yes deferred and an error");
 }
 
 TEST_CASE("a coroutine on an executor of its own") {
-  AsioRuntime runtime({}, nullptr);
+  SingleRuntime runtime({}, nullptr);
   asio::io_context context;
   auto result = asio::co_spawn(context, ask_thrice(runtime), asio::use_future);
   context.run();

@@ -1,5 +1,5 @@
 // Completion handlers of every kind, waiting in the runtime's queue.
-#include "runtime/asio_runtime.hpp"
+#include "runtime/single_runtime.hpp"
 #include "support/catch.hpp"
 #include "unit/runtime/async_answer.hpp"
 
@@ -21,7 +21,7 @@ namespace libraft::runtime {
 namespace {
 
 TEST_CASE("a callback is called on the protocol lane, once") {
-  AsioRuntime runtime({}, nullptr);
+  SingleRuntime runtime({}, nullptr);
   std::promise<std::pair<bool, std::string>> called;
   async_answer(runtime, {}, "yes", [&](std::error_code error, std::string text) {
     called.set_value({runtime.is_needed_here() && !error, std::move(text)});
@@ -30,7 +30,7 @@ TEST_CASE("a callback is called on the protocol lane, once") {
 }
 
 TEST_CASE("a handler may be move-only") {
-  AsioRuntime runtime({}, nullptr);
+  SingleRuntime runtime({}, nullptr);
   std::promise<std::string> called;
   async_answer(runtime, {}, "answer",
                [&, owned = std::make_unique<std::string>("the ")](std::error_code, std::string text) {
@@ -40,7 +40,7 @@ TEST_CASE("a handler may be move-only") {
 }
 
 TEST_CASE("a future gets the value or throws the error") {
-  AsioRuntime runtime({}, nullptr);
+  SingleRuntime runtime({}, nullptr);
   CHECK(async_answer(runtime, {}, "yes", asio::use_future).get() == "yes");
   auto failing = async_answer(runtime, errc::not_leader, "", asio::use_future);
   try {
@@ -53,7 +53,7 @@ TEST_CASE("a future gets the value or throws the error") {
 
 TEST_CASE("a handler bound to a strand is called on it") {
   asio::thread_pool pool(2);  // first, because the runtime may still use it after the handler has run
-  AsioRuntime runtime({}, nullptr);
+  SingleRuntime runtime({}, nullptr);
   auto strand = asio::make_strand(pool.get_executor());
   std::promise<bool> called;
   async_answer(runtime, {}, "", asio::bind_executor(strand, [&](std::error_code, const std::string&) {
@@ -65,7 +65,7 @@ TEST_CASE("a handler bound to a strand is called on it") {
 
 TEST_CASE("a waiting handler is work for its executor") {
   asio::io_context context;
-  AsioRuntime runtime({}, nullptr);
+  SingleRuntime runtime({}, nullptr);
   detail::Completion<std::error_code> waiting;
   bool called = false;
   const auto handler = asio::bind_executor(context.get_executor(), [&](std::error_code) { called = true; });
@@ -78,7 +78,7 @@ TEST_CASE("a waiting handler is work for its executor") {
 }
 
 TEST_CASE("a dropped completion frees its handler without calling it") {
-  AsioRuntime runtime({}, nullptr);
+  SingleRuntime runtime({}, nullptr);
   const auto owned = std::make_shared<int>(1);
   bool called = false;
   {
@@ -119,7 +119,7 @@ struct AllocatingHandler {
 };
 
 TEST_CASE("an operation lives in its handler's memory and is freed before the call") {
-  AsioRuntime runtime({}, nullptr);
+  SingleRuntime runtime({}, nullptr);
   std::atomic<int> allocated = 0;
   std::promise<int> called;
   auto result = called.get_future();
@@ -139,7 +139,7 @@ struct CollectingLogger final : Logger {
 TEST_CASE("on a thread of the node, an exception of a handler is logged and others still run") {
   const auto logger = std::make_shared<CollectingLogger>();
   {
-    AsioRuntime runtime({}, logger);
+    SingleRuntime runtime({}, logger);
     std::promise<void> second;
     async_answer(runtime, {}, "", [](std::error_code, const std::string&) { throw std::runtime_error("my bad"); });
     async_answer(runtime, {}, "", [&](std::error_code, const std::string&) { second.set_value(); });
@@ -152,12 +152,12 @@ TEST_CASE("on a thread of the node, an exception of a handler is logged and othe
 TEST_CASE("on the caller's executor, an exception of a handler reaches run() and others still run") {
   asio::io_context context;
   asio::thread_pool pool(1);
-  AsioRuntime runtime(Executors{.protocol = context.get_executor(),
-                                .storage = pool.get_executor(),
-                                .reads = pool.get_executor(),
-                                .apply = pool.get_executor(),
-                                .background = pool.get_executor()},
-                      nullptr);
+  SingleRuntime runtime(Executors{.protocol = context.get_executor(),
+                                  .storage = pool.get_executor(),
+                                  .reads = pool.get_executor(),
+                                  .apply = pool.get_executor(),
+                                  .background = pool.get_executor()},
+                        nullptr);
   bool second = false;
   async_answer(runtime, {}, "", [](std::error_code, const std::string&) { throw std::runtime_error("my bad"); });
   async_answer(runtime, {}, "", [&](std::error_code, const std::string&) { second = true; });

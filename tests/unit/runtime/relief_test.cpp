@@ -1,6 +1,6 @@
 // When the only active thread of the pool blocks, another one must take over as soon as there is work for it.
-#include "threads/relief_policy.hpp"
 #include "threads/thread_pool.hpp"
+#include "threads/worker.hpp"
 
 #include "support/catch.hpp"
 #include "support/latch.hpp"
@@ -37,7 +37,7 @@ class StuckPool {
 
   /// Returns when one more thread blocks.
   void block(Relief relief, const Hooks& hooks = {}) {
-    while (pool.activity().active_threads > 1) std::this_thread::yield();  // the second thread begins to rest
+    while (pool.active_threads() > 1) std::this_thread::yield();  // the second thread begins to rest
     const auto blocks = std::make_shared<std::promise<void>>();
     pool.schedule(pool.executor(), [relief, hooks, blocks, ended = ended_] {
       hooks.before();
@@ -152,34 +152,35 @@ TEST_CASE("the delays of many blocked threads do not add up") {
   CHECK(stuck.has_run());
 }
 
-/// The policy of a lane whose last job took `took`, with a new job in the queue.
-ReliefPolicy after_job(std::chrono::nanoseconds took) {
-  ReliefPolicy policy;
-  policy.on_finished(took);
-  policy.on_scheduled({.active_threads = 1, .functions_run = 100});
-  return policy;
-}
+/// Its long job blocks until a function of the pool has run.
+struct WaitingActor final : Worker::Actor {
+  ~WaitingActor() override = default;
 
-TEST_CASE("a short job wakes no thread") {
-  CHECK(after_job(1us).choose({.active_threads = 1, .functions_run = 101}) == Relief::after_delay);
-}
+  std::promise<void> other_has_run;
+  std::promise<void> done;
+};
 
-TEST_CASE("a long job yields until no other function waits") {
-  ReliefPolicy policy = after_job(1ms);
-  CHECK(policy.choose({.active_threads = 1, .functions_run = 101}) == std::nullopt);
-  CHECK(policy.choose({.active_threads = 1, .functions_run = 104}) == std::nullopt);
-  CHECK(policy.choose({.active_threads = 1, .functions_run = 105}) == Relief::on_input);
-}
-
-TEST_CASE("a long job does not yield on a busy pool") {
-  CHECK(after_job(1ms).choose({.active_threads = 1, .functions_run = 120}) == Relief::at_once);
-  CHECK(after_job(1ms).choose({.active_threads = 2, .functions_run = 101}) == Relief::at_once);
-}
-
-TEST_CASE("one short job does not make a lane count as fast") {
-  ReliefPolicy policy = after_job(1ms);
-  policy.on_finished(1us);
-  CHECK(policy.choose({.active_threads = 1, .functions_run = 101}) == std::nullopt);
+TEST_CASE("a long job of a worker does not hold up what its turn has scheduled after it") {
+  const auto pool = std::make_shared<ThreadPool>(ThreadPool::Options{.active_max = 1, .relief_delay_max = 24h});
+  Worker worker(pool);
+  WaitingActor actor;
+  while (pool->active_threads() > 1) std::this_thread::yield();
+  const auto wait = [](Worker::Actor& self, void*) {
+    static_cast<WaitingActor&>(self).other_has_run.get_future().wait();
+  };
+  const auto end = [](Worker::Actor& self, void*) { static_cast<WaitingActor&>(self).done.set_value(); };
+  // A chain of one link runs while the job yields. A long one needs the other thread.
+  std::function<void(int)> chain = [&](int links) {
+    if (links == 0) return actor.other_has_run.set_value();
+    pool->schedule(pool->executor(), [&chain, links] { chain(links - 1); });
+  };
+  const int links = GENERATE(1, 20);
+  pool->schedule(worker.executor(), [&] {
+    worker.run_long({{&actor, wait}, {&actor, end}});
+    chain(links);
+  });
+  CHECK(actor.done.get_future().wait_for(60s) == std::future_status::ready);
+  CHECK(worker.wait_for_calls(actor));
 }
 
 }  // namespace

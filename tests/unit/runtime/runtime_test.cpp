@@ -1,5 +1,5 @@
 // The runtime alone: lanes, the timer, and the end of it all.
-#include "runtime/asio_runtime.hpp"
+#include "runtime/single_runtime.hpp"
 #include "support/catch.hpp"
 #include "support/latch.hpp"
 
@@ -47,7 +47,7 @@ struct Bench {
   explicit Bench(bool on_pool)
       : pool(4), runtime(on_pool ? Executors::all_on(pool.get_executor()) : Executors{}, nullptr) {}
   asio::thread_pool pool;
-  AsioRuntime runtime;
+  SingleRuntime runtime;
 };
 
 TEST_CASE("jobs of a lane run one at a time and in order") {
@@ -70,7 +70,7 @@ TEST_CASE("jobs of a lane run one at a time and in order") {
 
 TEST_CASE("a job never runs inside the call that submits it") {
   asio::io_context context;
-  AsioRuntime runtime(Executors{.protocol = context.get_executor()}, nullptr);
+  SingleRuntime runtime(Executors{.protocol = context.get_executor()}, nullptr);
   bool was_run = false;
   FunctionJob job([&] { was_run = true; });
   asio::post(context, [&] {
@@ -91,7 +91,7 @@ TEST_CASE("a job never runs inside the call that submits it") {
 
 TEST_CASE("jobs that are submitted while a batch waits share its wake-up") {
   asio::io_context context;
-  AsioRuntime runtime(Executors{.protocol = context.get_executor()}, nullptr);
+  SingleRuntime runtime(Executors{.protocol = context.get_executor()}, nullptr);
   int runs = 0;
   std::vector<FunctionJob> jobs(100, FunctionJob([&] { ++runs; }));
   for (FunctionJob& job : jobs) runtime.post(job);
@@ -225,7 +225,7 @@ TEST_CASE("after shut_down all submitted work has run and nothing runs") {
 
 TEST_CASE("some lanes may use the caller's executors and others threads of the node") {
   asio::thread_pool pool(1);
-  AsioRuntime runtime(Executors{.apply = pool.get_executor()}, nullptr);
+  SingleRuntime runtime(Executors{.apply = pool.get_executor()}, nullptr);
   std::thread::id pool_thread;
   std::promise<void> known;
   asio::post(pool, [&] {

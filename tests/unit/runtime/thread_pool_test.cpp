@@ -28,7 +28,7 @@ TEST_CASE("as many functions run at once as threads may be active") {
     });
   }
   all_ended.wait();
-  CHECK(pool.activity().active_threads >= kActive);
+  CHECK(pool.active_threads() >= kActive);
 }
 
 TEST_CASE("other work goes on, however many functions block") {

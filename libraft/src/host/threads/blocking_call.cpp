@@ -1,6 +1,6 @@
 #include "host/threads/blocking_call.hpp"
 
-#include "runtime/lane_timer.hpp"
+#include "runtime/node_runtime.hpp"
 
 namespace libraft::hosting {
 

@@ -4,8 +4,8 @@
 #include "host/data/replica_store.hpp"
 #include "host/threads/blocking_call.hpp"
 #include "host/threads/worker_runtime.hpp"
-#include "runtime/lane_timer.hpp"
 #include "runtime/node_factory.hpp"
+#include "runtime/node_runtime.hpp"
 
 #include <libraft/storage/posix_file_system.hpp>
 

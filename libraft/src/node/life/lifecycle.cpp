@@ -275,6 +275,7 @@ TimePoint Lifecycle::stop_deadline() const {
 }
 
 void Lifecycle::arm() {
+  if (is_in<Stopped>()) return;
   const TimePoint deadline = std::min({supervisor_.next_deadline(), parked_.next_deadline(),
                                        callers_.calls().next_deadline(), stop_deadline(), overdue_at_});
   // A timer that fires too early finds nothing due and is armed again. That is cheaper than moving it with each

@@ -77,12 +77,12 @@ void Connection::close() {
 
 // Opening.
 
-void Connection::start(Tcp::socket socket) {
+void Connection::start(Tcp::socket socket, bool is_watched) {
   run([&] {
     std::error_code ignored;
     remote_ = socket.remote_endpoint(ignored);
     configure(socket, shared_.options.silence_max);
-    shared_.pool.watch(socket.native_handle());
+    if (is_watched) shared_.pool.watch(socket.native_handle());
     stream_ = shared_.streams->make(std::move(socket), is_dialled_ ? Side::dials : Side::accepts);
     deadline_.expires_after(shared_.options.silence_max);
     deadline_.async_wait(then(&Connection::on_deadline));
@@ -241,9 +241,11 @@ bool Connection::send(std::span<const Bytes> frame) {
   return true;
 }
 
+/// The socket usually takes all at once. Then nothing is left for which a thread would have to wake.
 void Connection::flush() {
   run([this] {
-    if (!writing_ && !queue_.empty()) on_written({}, 0);
+    if (writing_ || queue_.empty()) return;
+    on_written({}, stream_->write_now(next_pieces()));
   });
 }
 
@@ -267,9 +269,13 @@ void Connection::on_written(std::error_code error, std::size_t size) {
     return;
   }
   if (!writing_) writing_.emplace(shared_.pool);
+  stream_->write_some(next_pieces(), then(&Connection::on_written));
+}
+
+std::span<const asio::const_buffer> Connection::next_pieces() {
   const std::size_t count = std::min(queue_.size(), pieces_.size());
   for (std::size_t i = 0; i < count; ++i) pieces_[i] = asio::buffer(queue_[i].view());
-  stream_->write_some({pieces_.data(), count}, then(&Connection::on_written));
+  return {pieces_.data(), count};
 }
 
 }  // namespace libraft::transport

@@ -88,8 +88,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// connections that others dial.
   Connection(Shared& shared, Owner& owner, NodeId dialled, std::uint64_t number = 0);
 
-  /// Uses a connected socket.
-  void start(Tcp::socket socket);
+  /// Uses a connected socket. See ThreadPool::watch() for `is_watched`.
+  void start(Tcp::socket socket, bool is_watched = true);
   /// Queues a frame. Returns false if the queue is full. May be called before start().
   [[nodiscard]] bool send(std::span<const Bytes> frame);
   /// Begins to write what is queued.
@@ -133,6 +133,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void deliver();
 
   void on_written(std::error_code error, std::size_t size);
+  [[nodiscard]] std::span<const asio::const_buffer> next_pieces();
 
   const std::shared_ptr<void> in_use_;  // first, because it must be destroyed last
   Shared& shared_;

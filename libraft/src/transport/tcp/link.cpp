@@ -17,12 +17,13 @@ constexpr std::chrono::seconds kPauseMax{1};
 
 }  // namespace
 
-Link::Link(Shared& shared, Listener& listener, NameLookup& name, Peer peer)
+Link::Link(Shared& shared, Listener& listener, NameLookup& name, Peer peer, Use use)
     : in_use_(shared.in_use),
       shared_(shared),
       listener_(listener),
       name_(name),
       peer_(std::move(peer)),
+      use_(use),
       timer_(shared.executor),
       random_(static_cast<std::minstd_rand::result_type>(shared.self.incarnation.value ^ peer_.id.value)) {}
 
@@ -92,7 +93,9 @@ void Link::connect(std::vector<Tcp::endpoint> endpoints) {
   race_->start([self = shared_from_this()](std::error_code error, Tcp::socket socket) {
     if (error) return self->connection_->end({error.message()});
     self->end_attempt();
-    self->connection_->start(std::move(socket));
+    // The acknowledgements of entries arrive while the leader syncs them too. Waking a thread for them would take
+    // longer than the rest of that sync.
+    self->connection_->start(std::move(socket), self->use_ == Use::urgent);
   });
 }
 

@@ -35,7 +35,9 @@ class Link final : public std::enable_shared_from_this<Link>, public Connection:
   };
 
   /// `name` must live until stop().
-  Link(Shared& shared, Listener& listener, NameLookup& name, Peer peer);
+  enum class Use { urgent, bulk };
+
+  Link(Shared& shared, Listener& listener, NameLookup& name, Peer peer, Use use);
 
   void start();
   /// Ends a pause, because the peer seems to be back.
@@ -63,6 +65,7 @@ class Link final : public std::enable_shared_from_this<Link>, public Connection:
   Listener& listener_;
   NameLookup& name_;
   const Peer peer_;
+  const Use use_;
   std::shared_ptr<Connection> connection_;
   asio::steady_timer timer_;  ///< ends the pause, or an attempt that takes too long
   std::shared_ptr<ConnectRace> race_;

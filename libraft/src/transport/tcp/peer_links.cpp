@@ -30,8 +30,8 @@ PeerLinks::PeerLinks(Shared& shared, const Peer& peer, std::function<void(PeerEv
               urgent_->on_looked_up(has_changed);
               bulk_->on_looked_up(has_changed);
             }),
-      urgent_(std::make_shared<Link>(shared, *this, name_, peer)),
-      bulk_(std::make_shared<Link>(shared, *this, name_, peer)) {
+      urgent_(std::make_shared<Link>(shared, *this, name_, peer, Link::Use::urgent)),
+      bulk_(std::make_shared<Link>(shared, *this, name_, peer, Link::Use::bulk)) {
   urgent_->start();
   bulk_->start();
   shared_.visitors->note_member(peer_.id);

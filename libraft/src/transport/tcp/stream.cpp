@@ -9,7 +9,7 @@ namespace {
 
 class PlainStream final : public Stream {
  public:
-  explicit PlainStream(Tcp::socket socket) : socket_(std::move(socket)) {}
+  explicit PlainStream(Tcp::socket socket) : socket_(std::move(socket)) { socket_.non_blocking(true); }
 
   [[nodiscard]] Tcp::socket& socket() override { return socket_; }
 
@@ -19,6 +19,10 @@ class PlainStream final : public Stream {
   void read_some(asio::mutable_buffer into, Callback done) override { socket_.async_read_some(into, std::move(done)); }
   void write_some(std::span<const asio::const_buffer> pieces, Callback done) override {
     socket_.async_write_some(pieces, std::move(done));
+  }
+  [[nodiscard]] std::size_t write_now(std::span<const asio::const_buffer> pieces) override {
+    std::error_code ignored;
+    return socket_.write_some(pieces, ignored);
   }
 
   [[nodiscard]] std::string objection_to(NodeId) const override { return {}; }

@@ -51,6 +51,8 @@ class Stream {
   virtual void read_some(asio::mutable_buffer into, Callback done) = 0;
   /// `pieces` and their memory must stay valid until the end.
   virtual void write_some(std::span<const asio::const_buffer> pieces, Callback done) = 0;
+  /// Writes what it can without waiting, and returns how many bytes. It leaves errors to the next write_some().
+  [[nodiscard]] virtual std::size_t write_now(std::span<const asio::const_buffer> /*pieces*/) { return 0; }
 
   /// Says why the other end must not speak for the node `id`. Empty if it may.
   [[nodiscard]] virtual std::string objection_to(NodeId id) const = 0;

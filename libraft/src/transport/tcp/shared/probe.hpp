@@ -20,7 +20,7 @@ class Probe final : public Link::Listener {
   Probe(Shared& shared, const Peer& peer, Done done)
       : done_(std::move(done)),
         name_(shared, [this](bool has_changed) { link_->on_looked_up(has_changed); }),
-        link_(std::make_shared<Link>(shared, *this, name_, peer)) {
+        link_(std::make_shared<Link>(shared, *this, name_, peer, Link::Use::urgent)) {
     link_->start();
   }
   ~Probe() { link_->stop(); }
