@@ -1,9 +1,17 @@
 #include "load.hpp"
 
 #include <fmt/format.h>
+#include <asio/co_spawn.hpp>
+#include <asio/detached.hpp>
+#include <asio/io_context.hpp>
+#include <asio/redirect_error.hpp>
+#include <asio/use_awaitable.hpp>
+#include <asio/use_future.hpp>
 
 #include <algorithm>
 #include <cstdio>
+#include <deque>
+#include <future>
 #include <random>
 #include <stdexcept>
 #include <string>
@@ -85,6 +93,12 @@ void Load::start() {
   }
   if (settings_.rate) {
     pacer_ = std::thread([this] { pace(*settings_.rate); });
+  } else if (settings_.form == "blocking") {
+    while (callers_.size() < settings_.window)
+      callers_.emplace_back(&Load::submit_blocking, this, std::ref(*nodes_[0]));
+  } else if (settings_.form != "callback") {
+    const auto caller = settings_.form == "future" ? &Load::submit_with_futures : &Load::submit_in_coroutines;
+    callers_.emplace_back(caller, this, std::ref(*nodes_[0]));
   } else {
     for (std::uint64_t i = 0; i < settings_.window; ++i) begin(node_at(i), Clock::now());
   }
@@ -159,22 +173,63 @@ void Load::propose(RaftNode* node, Clock::time_point due) {
   submits_ ? node->async_submit(command_, done) : node->async_propose(command_, done);
 }
 
+void Load::submit_blocking(RaftNode& node) {
+  for (bool goes_on = true; goes_on;) {
+    const Clock::time_point due = Clock::now();
+    const std::error_code error = node.submit(command_).error();
+    goes_on = count(due, Clock::now(), error);
+  }
+}
+
+void Load::submit_with_futures(RaftNode& node) {
+  std::deque<std::pair<Clock::time_point, std::future<Applied>>> open;
+  const auto submit = [&] {
+    const Clock::time_point due = Clock::now();
+    open.emplace_back(due, node.async_submit(command_, asio::use_future));
+  };
+  while (open.size() < settings_.window) submit();
+  for (; !open.empty(); open.pop_front()) {
+    std::error_code error;
+    try {
+      open.front().second.get();
+    } catch (const std::system_error& thrown) {
+      error = thrown.code();
+    }
+    if (count(open.front().first, Clock::now(), error)) submit();
+  }
+}
+
+void Load::submit_in_coroutines(RaftNode& node) {
+  const auto client = [](Load* self, RaftNode* target) -> asio::awaitable<void> {
+    for (bool goes_on = true; goes_on;) {
+      const Clock::time_point due = Clock::now();
+      std::error_code error;
+      co_await target->async_submit(self->command_, asio::redirect_error(asio::use_awaitable, error));
+      goes_on = self->count(due, Clock::now(), error);
+    }
+  };
+  asio::io_context context;
+  for (std::uint64_t i = 0; i < settings_.window; ++i) asio::co_spawn(context, client(this, &node), asio::detached);
+  context.run();
+}
+
 void Load::complete(RaftNode* node, Clock::time_point due, std::error_code error) {
   const Clock::time_point now = Clock::now();
-  bool goes_on = false;
-  {
-    const std::lock_guard lock(mutex_);
-    if (error && !error_) error_ = error;
-    // With a rate, a backlog from the warm-up must not raise the throughput above that rate.
-    if ((settings_.rate ? due : now) >= measured_since_ && now < measured_until_) ++completed_;
-    // Operations that end late count too. Otherwise, a pause at the end would not show.
-    if (due >= measured_since_ && due < measured_until_) {
-      latencies_us_.push_back(std::chrono::duration<float, std::micro>(now - due).count());
-    }
-    goes_on = !error_ && !is_stopping_ && !settings_.rate;
-    if (!goes_on && --in_flight_ == 0) idle_.notify_all();
+  if (count(due, now, error)) begin(node, now);
+}
+
+bool Load::count(Clock::time_point due, Clock::time_point now, std::error_code error) {
+  const std::lock_guard lock(mutex_);
+  if (error && !error_) error_ = error;
+  // With a rate, a backlog from the warm-up must not raise the throughput above that rate.
+  if ((settings_.rate ? due : now) >= measured_since_ && now < measured_until_) ++completed_;
+  // Operations that end late count too. Otherwise, a pause at the end would not show.
+  if (due >= measured_since_ && due < measured_until_) {
+    latencies_us_.push_back(std::chrono::duration<float, std::micro>(now - due).count());
   }
-  if (goes_on) begin(node, now);
+  const bool goes_on = !error_ && !is_stopping_ && !settings_.rate;
+  if (!goes_on && --in_flight_ == 0) idle_.notify_all();
+  return goes_on;
 }
 
 void Load::stop() {

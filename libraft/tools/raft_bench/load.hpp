@@ -52,6 +52,11 @@ class Load {
   void begin(RaftNode* node, Clock::time_point due);
   void propose(RaftNode* node, Clock::time_point due);
   void complete(RaftNode* node, Clock::time_point due, std::error_code error);
+  /// Counts an operation that has ended at `now`. Returns true if another one takes its place.
+  [[nodiscard]] bool count(Clock::time_point due, Clock::time_point now, std::error_code error);
+  void submit_in_coroutines(RaftNode& node);
+  void submit_with_futures(RaftNode& node);
+  void submit_blocking(RaftNode& node);
   void pace(double rate);
   void follow_feed(RaftNode& node);
   void read_feed(RaftNode& node, LogIndex from);
@@ -79,7 +84,8 @@ class Load {
   std::uint64_t completed_ = 0;  // in the measured time
   std::uint64_t in_flight_ = 0;  // operations and readers
   std::error_code error_;
-  std::vector<float> latencies_us_;  // of the operations that were due in the measured time
+  std::vector<float> latencies_us_;    // of the operations that were due in the measured time
+  std::vector<std::jthread> callers_;  // unless the form is that of callbacks; last, because they use the rest
 };
 
 }  // namespace libraft::bench

@@ -72,6 +72,13 @@ std::string load_problem(const Settings& settings, const std::string& limit) {
   if (settings.node == "follower" && settings.call == "propose" && settings.reads_percent < 100) {
     return "--node follower needs --call submit or --reads 100";
   }
+  if (settings.form != "callback") {
+    if (settings.call != "submit") return "--form needs --call submit";
+    if (settings.rate || settings.reads_percent > 0 || settings.groups != 0)
+      return "--form only writes to one group. Leave out --rate, --reads and --groups";
+    if (settings.form == "blocking" && settings.window > 1024)
+      return "--form blocking takes a --window of at most 1024";
+  }
   if (settings.reads_percent > 100) return "--reads takes at most 100";
   if (settings.max_age_ms > 0 && settings.reads_percent == 0) return "--max-age-ms needs --reads";
   if (settings.max_age_ms > 3'600'000) return "--max-age-ms takes at most 3600000";
@@ -276,6 +283,9 @@ void declare_options(libraft::tools::CommandLine& command_line, Settings& settin
   command_line.choice("--call", settings.call, {"propose", "submit", "ordered", "route"},
                       "how commands are written; ordered is one OrderedClient, and route is GroupHost::submit on any "
                       "host, to a random group (default: propose)");
+  command_line.choice("--form", settings.form, {"callback", "coroutine", "future", "blocking"},
+                      "with --call submit: coroutines or futures run on one thread of the caller, and blocking calls "
+                      "on one thread each (default: callback)");
   command_line.choice(
       "--node", settings.node, {"leader", "follower"},
       "the node that takes the operations; a follower writes with --call submit or ordered (default: leader)");

@@ -24,6 +24,7 @@ struct Settings {
   std::uint64_t seconds = 5;
   std::string folder;                             ///< where the nodes keep their data
   std::string call = "propose";                   ///< or submit, ordered, or route
+  std::string form = "callback";                  ///< or coroutine, future, or blocking
   std::string node = "leader";                    ///< or follower: where the operations begin
   double round_trip_ms = 0;                       ///< added between the nodes
   std::optional<double> link_mbit;                ///< the speed from each node to each other one
