@@ -1,14 +1,18 @@
 // A key-value store that spreads its keys over many Raft groups. Start it in three terminals: sharded 1, sharded 2 and
-// sharded 3. docs/using/examples.md explains it and shows the requests of its clients.
+// sharded 3. docs/using/examples.md explains it, and docs/operating/host_deployment.md puts it on three machines.
 #include <libraft/admin/host_pages.hpp>
 #include <libraft/group_host.hpp>
 #include <libraft/http/http_server.hpp>
+#include <libraft/http/node_names.hpp>
+#include <libraft/http/settings.hpp>
 #include <libraft/libraft.hpp>
 
 #include <algorithm>
+#include <cstdlib>
 #include <iomanip>
 #include <iostream>
 #include <map>
+#include <optional>
 #include <sstream>
 #include <stdexcept>
 #include <string>
@@ -18,8 +22,10 @@ using namespace libraft::http;
 
 // The number is part of the data: with another one, most keys would belong to another group.
 constexpr std::uint64_t kShards = 60;
-// Clients and raftctl reach a host at its Raft port plus this number.
-constexpr int kPortOffset = 1000;
+// Clients reach a host at its Raft port plus this number. So does raftctl, unless the host uses TLS.
+constexpr int kClientOffset = 1000;
+// With TLS, the admin endpoints need a port of their own, because they trust another CA than the port of the clients.
+constexpr int kTlsAdminOffset = 2000;
 
 libraft::GroupId shard_of(const std::string& key) {
   return {libraft::stable_hash(key) % kShards + 1};
@@ -95,30 +101,63 @@ void create_shards(libraft::GroupHost& host) {
   });
 }
 
+std::string ip_of(const std::string& address) {
+  return address.substr(0, address.rfind(':'));
+}
+
+std::uint16_t port_beside(const std::string& address, int offset) {
+  return static_cast<std::uint16_t>(std::stoi(address.substr(address.rfind(':') + 1)) + offset);
+}
+
 void serve(std::uint64_t number, const std::vector<std::string>& addresses, const std::string& mode) {
   const libraft::StopSignals signals;
-  libraft::HostSetup setup;
-  setup.id = {number};
-  setup.folder = "shards-" + std::to_string(number);
+  const Settings settings([](const char* name) {
+    const char* const value = std::getenv(name);
+    return value == nullptr ? std::nullopt : std::optional<std::string>(value);
+  });
+  std::optional<libraft::TlsFiles> tls, client_tls;
+  if (const auto folder = settings.path("SHARDED_TLS")) {
+    const std::string own = *folder + '/' + std::to_string(number);
+    tls = client_tls = libraft::TlsFiles{.certificate = own + ".pem", .key = own + ".key", .ca = *folder + "/ca.pem"};
+    client_tls->ca = *folder + "/clients.pem";
+  }
+
+  const auto logger = libraft::default_logger();
+  libraft::HostSetup setup{.id = {number}, .folder = "shards-" + std::to_string(number), .tls = tls, .logger = logger};
   for (const std::string& address : addresses) setup.members.push_back({{setup.members.size() + 1}, address});
   setup.make_state_machine = [](libraft::GroupId) { return std::make_unique<Shard>(); };
   setup.cluster_exists = mode == "--join";
+  if (const auto name = settings.text("SHARDED_CLUSTER")) setup.cluster = cluster_id_of(*name);
+  setup.zone = settings.text("SHARDED_ZONE").value_or("");
   const auto host = libraft::start_host(std::move(setup)).value();
 
   // Through these pages, raftctl adds and removes hosts, makes and restores backups, and recovers groups.
-  const libraft::HostPages pages(*host, {.changes = libraft::AdminChanges::local_only, .port_offset = kPortOffset});
-  const std::string& address = addresses[static_cast<std::size_t>(number - 1)];
-  const std::string ip = address.substr(0, address.rfind(':'));
-  const auto port = static_cast<std::uint16_t>(std::stoi(address.substr(ip.size() + 1)) + kPortOffset);
-  const std::string own = ip + ':' + std::to_string(port);
-  HttpServer server({.address = ip, .port = port, .body_bytes_max = 64u << 10});
+  // With TLS, only administrators can connect to them, so they take changes from any machine.
+  const int offset = tls ? kTlsAdminOffset : kClientOffset;
+  const auto url_of = [offset, scheme = tls ? "https://" : "http://"](const libraft::Peer& peer) {
+    if (peer.address.empty()) return std::string();
+    return scheme + ip_of(peer.address) + ':' + std::to_string(port_beside(peer.address, offset));
+  };
+  const auto changes = tls ? libraft::AdminChanges::everyone : libraft::AdminChanges::local_only;
+  libraft::HostPages pages(*host, {.changes = changes, .url_of = url_of, .port_offset = offset});
+
+  const libraft::Peer self{{number}, addresses[static_cast<std::size_t>(number - 1)]};
+  const std::string ip = ip_of(self.address);
+  const std::uint16_t port = port_beside(self.address, kClientOffset);
+  HttpServer server({.address = ip, .port = port, .body_bytes_max = 64u << 10, .tls = client_tls, .logger = logger});
   for (const char* method : {"GET", "PUT", "DELETE"}) {
     server.route(method, "/values", [&](auto& request, const auto& answer) { handle(*host, request, answer); });
   }
-  pages.install(server);
-  if (const auto error = server.start()) throw std::system_error(error, own);
+  if (tls) {
+    const auto served =
+        pages.serve({.address = ip, .port = port_beside(self.address, offset), .tls = tls, .logger = logger});
+    if (!served) throw std::system_error(served.error(), url_of(self));
+  } else {
+    pages.install(server);
+  }
+  if (const auto error = server.start()) throw std::system_error(error, ip + ':' + std::to_string(port));
   if (mode.empty() && host->groups().empty()) create_shards(*host);
-  std::cout << "Node " << number << " runs. See its groups at http://" << own << "/ui" << std::endl;
+  std::cout << "Node " << number << " runs. See its groups at " << url_of(self) << "/ui" << std::endl;
 
   signals.wait();
   const auto error = host->stop();
@@ -134,11 +173,17 @@ int main(int argc, char** argv) {
   std::size_t number = words.size();
   while (number > 0 && (argc < 2 || argv[1] != std::to_string(number))) --number;
   if (number == 0 || (!mode.empty() && mode != "--join" && mode != "--empty")) {
-    std::cerr << "Usage: sharded NUMBER [ADDRESS...] [--join | --empty]\n"
-                 "  NUMBER   the position of this host among the addresses, from 1 on\n"
-                 "  ADDRESS  of each host (default: 127.0.0.1:7031 127.0.0.1:7032 127.0.0.1:7033)\n"
-                 "  --join   the cluster exists: this host is new, or has lost its disk\n"
-                 "  --empty  create no groups, so that the cluster can restore a backup\n";
+    std::cerr
+        << "Usage: sharded NUMBER [ADDRESS...] [--join | --empty]\n"
+           "  NUMBER   the position of this host among the addresses, from 1 on\n"
+           "  ADDRESS  of each host (default: 127.0.0.1:7031 127.0.0.1:7032 127.0.0.1:7033)\n"
+           "  --join   the cluster exists: this host is new, or has lost its disk\n"
+           "  --empty  create no groups, so that the cluster can restore a backup\n"
+           "Environment:\n"
+           "  SHARDED_CLUSTER  the name of the cluster, which gives it its id\n"
+           "  SHARDED_ZONE     the rack or availability zone of this host\n"
+           "  SHARDED_TLS      a folder with NUMBER.pem, NUMBER.key, ca.pem, and clients.pem, the CA of the clients;\n"
+           "                   other addresses than loopback need it\n";
     return 2;
   }
   try {

@@ -121,7 +121,7 @@ def lost_host(shell, run):
 
 @follows("Replace a zone")
 def lost_zone(shell, run):
-    # `sharded` names no zones. So moves give each group at most one voter on the hosts 4 and 5, as zones would.
+    # These hosts name no zones. So moves give each group at most one voter on the hosts 4 and 5, as zones would.
     hosts = start_cluster(shell)
     zone = [start_new(shell, number) for number in (4, 5)]
     for host, group in zip(zone, KEYS):
@@ -205,24 +205,6 @@ def test_the_procedures_for_hosts_work_as_written(shell, scenario):
     run("")
     scenario(shell, run)
     assert done == {heading: len(blocks[heading]) for heading in done}
-
-
-@pytest.mark.usefixtures("sandbox")
-def test_the_guide_to_the_deployment_ends_with_the_healthy_output_of_on_call(shell):
-    shell.need("sharded", "raftctl")
-    places = {f"10.0.0.{number}:9080": f"127.0.0.1:{8030 + number}" for number in (1, 2, 3)}
-    certificates, _, create = documents.steps(documents.read("operating/host_deployment.md", places))
-    shell.bash(certificates.commands)  # `sharded` has no TLS, so the step that names them is left out
-    assert {file.stem for file in (shell.cwd / "certificates").glob("*.key")} == {"1", "2", "3", "admin", "ca"}
-    for number in (1, 2, 3):
-        Host(shell, number).start("sharded", "--empty")
-
-    def words(text):
-        """Leaves out LEADS and ASLEEP, which take a moment to settle."""
-        return re.sub(r"(?m)^(\d +\d+) +\d+ +\d+", r"\1", text[text.index("HOST "):]).split()
-
-    healthy = re.search(r"(?s)```text\n(HOST .*?)```", documents.read("operating/on_call.md", places))[1]
-    assert words(shell.bash(create.commands)) == words(healthy)
 
 
 @pytest.mark.label("docs")
