@@ -30,6 +30,8 @@ def behind_proxy(cluster):
         cluster.start_nodes(nodes)
         # A node tells the others its own address, which would lead past the proxy.
         for node, front in fronts.items():
+            if cluster.leader() is node:  # a leader keeps its address
+                assert node.admin("POST", "/raft/transfer", {}).status == 200
             move = {"id": node.name, "raftUrl": front.raft_url}
             assert cluster.leader().admin("POST", "/raft/members", move).status == 200
         # With the default timeout, the clients would spend most of a partition waiting for the node that is cut off.

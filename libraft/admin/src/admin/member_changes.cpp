@@ -3,6 +3,7 @@
 #include "admin/change_request.hpp"
 #include "admin/node_json.hpp"
 #include "admin/pending_change.hpp"
+#include "base/peer_address.hpp"
 
 #include <libraft/error.hpp>
 #include <libraft/http/typed_input.hpp>
@@ -13,6 +14,7 @@
 #include <chrono>
 #include <iterator>
 #include <optional>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -48,6 +50,23 @@ std::string why_refused(const Status& leader, NodeId id) {
   return {};
 }
 
+/// Returns the address at which the leader reaches the member, if `wanted` would take that address away.
+std::optional<Peer> working_address(const Status& leader, const Peer& wanted) {
+  std::optional<Peer> in_use;
+  for (const auto* peers : {&leader.configuration.voters, &leader.configuration.learners, &leader.moved}) {
+    const auto known = std::ranges::find(*peers, wanted.id, &Peer::id);
+    if (known == peers->end()) continue;
+    if (base::is_same_place(known->address, wanted.address)) return std::nullopt;
+    in_use = *known;
+  }
+  const auto answers = [&](const PeerProgress& follower) {
+    // A follower without versions has never answered, but counts as active at first.
+    if (!follower.is_active || !follower.versions || follower.relayed_by != NodeId{}) return false;
+    return wanted.id == leader.identity.node ? leader.address_mismatch.empty() : follower.id == wanted.id;
+  };
+  return std::ranges::any_of(leader.progress, answers) ? in_use : std::nullopt;
+}
+
 }  // namespace
 
 HttpReply MemberChanges::add(const HttpRequest& request) const {
@@ -59,6 +78,7 @@ HttpReply MemberChanges::add(const HttpRequest& request) const {
   const NodeId replaced_id = asked.node(asked.text("replaces", "bad_id")).id;
   const Peer peer = asked.new_node(options_);
   if (asked.refusal()) return *asked.refusal();
+  if (auto refused = refusal_of_move(peer)) return *std::move(refused);
   const Membership before = goal_of(node_.status().configuration);
   HttpReply reply = change([&peer, &role, &replaced_id](Membership& goal) {
     const auto is_it = [&peer](const Peer& member) { return member.id == peer.id; };
@@ -142,6 +162,25 @@ HttpReply MemberChanges::change(const Edit& edit, Purpose purpose) const {
     if (error == errc::timeout) return members(202);  // the cluster continues with the change
     if (error != errc::membership_changed || std::chrono::steady_clock::now() >= deadline) return refusal(error);
   }
+}
+
+std::optional<HttpReply> MemberChanges::refusal_of_move(const Peer& wanted) const {
+  const Status first = node_.status();
+  const bool is_leader = wanted.id == first.identity.node;
+  // A follower that has just moved still counts as active for an election timeout.
+  const Duration grace = is_leader ? Duration() : 2 * first.options.election_timeout.value_or(Duration());
+  const auto deadline = std::chrono::steady_clock::now() + std::min<Duration>(grace, options_.timeout);
+  std::optional<Peer> present = working_address(first, wanted);
+  while (present && std::chrono::steady_clock::now() < deadline) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    present = working_address(node_.status(), wanted);
+  }
+  if (!present) return std::nullopt;
+  return error_reply(409, "already_member",
+                     fmt::format("Nothing has changed: {} is already a member, and answers at {}. A new node needs "
+                                 "another name. To move the member, {}.",
+                                 labels_.in_words(wanted.id), options_.url_of(*present),
+                                 is_leader ? "first transfer the leadership" : "first start it at its new address"));
 }
 
 HttpReply MemberChanges::replacement_pending(const Status& status) const {

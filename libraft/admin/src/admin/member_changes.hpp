@@ -6,6 +6,7 @@
 #include <libraft/admin/admin_pages.hpp>
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <system_error>
 
@@ -31,6 +32,8 @@ class MemberChanges {
 
   /// Applies `edit` to the newest members until the cluster has them, or until the timeout.
   [[nodiscard]] http::HttpReply change(const Edit& edit, Purpose purpose = Purpose::request) const;
+  /// The same request adds a node and moves one. So a name that is taken by mistake would cut off its member.
+  [[nodiscard]] std::optional<http::HttpReply> refusal_of_move(const Peer& wanted) const;
   [[nodiscard]] http::HttpReply replacement_pending(const Status& status) const;
   [[nodiscard]] http::HttpReply refusal(std::error_code error) const;
   [[nodiscard]] http::HttpReply members(int status_code) const;
