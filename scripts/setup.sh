@@ -65,8 +65,9 @@ add() { # purpose...
       all-tests)
         add lint # which has a test of its own
         packages+=(clang-format shellcheck iproute2 mount e2fsprogs xfsprogs btrfs-progs squashfs-tools systemd-container
-          chromium chromium-driver fish groff-base zsh)
-        programs+=(clang-format shellcheck ip:iproute2 setpriv:util-linux chromium chromedriver fish groff zsh)
+          chromium chromium-driver libnss3-tools fish groff-base zsh)
+        programs+=(clang-format shellcheck ip:iproute2 setpriv:util-linux chromium chromedriver
+          certutil:libnss3-tools fish groff zsh)
         ;;
       cache) packages+=(ccache) programs+=(ccache) ;;
       docs) packages+=(doxygen doxygen-awesome-css python3) programs+=(doxygen python3) ;;

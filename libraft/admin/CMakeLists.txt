@@ -2,7 +2,7 @@
 libraft_optimize(1)
 libraft_library(libraft_admin OUTPUT_NAME raft-cpp-admin EXPORT_NAME admin DIRS admin)
 # Each file becomes a variable with its name, which the later ones may use.
-foreach(page IN ITEMS page_style.css live_view.html host_view.html)
+foreach(page IN ITEMS page_style.css page_script.js live_view.html host_view.html)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/admin/${page})
   file(READ src/admin/${page} text)
   get_filename_component(name ${page} NAME_WE)
@@ -17,4 +17,5 @@ configure_file(src/admin/live_view.cpp.in live_view.cpp @ONLY)
 target_sources(libraft_admin PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/live_view.cpp)
 target_include_directories(libraft_admin PRIVATE ${PROJECT_SOURCE_DIR}/libraft/http/src
                                                  ${PROJECT_SOURCE_DIR}/libraft/src)
+target_compile_definitions(libraft_admin PRIVATE LIBRAFT_VERSION="${PROJECT_VERSION}")
 target_link_libraries(libraft_admin PUBLIC libraft_http PRIVATE fmt::fmt)

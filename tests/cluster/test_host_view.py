@@ -59,28 +59,49 @@ def click_on_first_cell(page):
     ActionChains(page.driver).move_by_offset(x + 3, y + 3).click().perform()
 
 
-def test_the_page_of_a_host_follows_the_loss_of_one_host_and_of_the_majority(hosts, page):
+def overview(host, **fields):
+    return json.dumps({"nodeId": host, "release": "1.2.3", "members": [{"id": host}], "leads": [], "follows": [],
+                       "changing": [], "changes": [], "problems": [], "unhealthyGroups": [], **fields})
+
+
+def column(page, label):
+    return page.all(f"#hosts td[data-label='{label}']")
+
+
+def test_the_page_of_a_host_leads_to_its_groups_and_follows_the_loss_of_each_host(hosts, page):
     page.driver.get("http://127.0.0.1:8031/ui")
-    page.wait_text("#state h1", "^60 groups on 3 hosts, all with a leader$")
-    page.wait(lambda: page.all("#hosts td:nth-child(3)") == ["20"] * 3, "that each host leads a third")
+    page.wait_text("#state h1", r"^60 groups, all with a leader\.$")
+    page.wait(lambda: column(page, "Leaders") == ["20"] * 3, "that each host leads a third")
     page.wait_text("#map .key", "^60 healthy0 moving0 degraded0 unavailable$")
-    assert all(text.endswith("iB") for text in page.all("#hosts td:nth-child(4)"))
-    page.wait_text("#hosts p", r"^Placement group: 3 of 3 voters \(1, 2, 3\) answer this page, and host \d leads.$")
+    assert all(text.endswith("iB") for text in column(page, "Free space"))
+    assert all(column(page, "Data") + column(page, "Release") + column(page, "Versions"))
+    page.wait_text("#hosts p", r"^The placement group has 3 voters: 1, 2, 3\. Host \d leads it\.$")
     click_on_first_cell(page)
-    page.wait(lambda: page.all("#group td:nth-child(2)") == ["leader", "follower", "follower"], "the first group")
-    assert page.all("#group a", "href") == ["http://127.0.0.1:8031/ui?group=1"]
+    page.wait(lambda: sorted(page.all("#group td:nth-child(2)")) == ["follower", "follower", "leader"], "a group")
     page.save_picture("hosts-healthy")
 
+    leader = wait_until(lambda: fetch("GET", "http://127.0.0.1:8031/raft/status?group=47").json["leaderId"], "a leader")
+    page.driver.get(f"http://127.0.0.1:{8031 + int(leader) % 3}/ui?group=47")
+    page.click("#changes a")
+    page.wait(lambda: page.driver.current_url == f"http://127.0.0.1:803{leader}/ui?group=47", "the page of the leader")
+    page.wait(lambda: len(page.all("fieldset:enabled .controls b")) == 4, "its buttons")
+    assert page.all("#changes h2") == ["Change group 47"] and page.all(".log b") == ["host 1", "host 2", "host 3"]
+    page.save_picture("group")
+    page.click("nav a")
+    page.wait_text("#group p", "^Open the live view of group 47$")
+
     hosts[3].crash()
-    page.wait_text("#state p", "^Host 3 does not answer this page.$")
+    page.wait_text("#state li", "^Host 3 does not answer this page")
     page.wait_text("#map .key", "^0 healthy0 moving60 degraded0 unavailable$")
-    page.wait_text("#problems li", r"^On host 1, groups 1, .* more: node 3 does not answer.$")
-    page.wait(lambda: page.all("#hosts td:nth-child(5)") == ["healthy", "healthy", "no answer"], "the states")
-    page.wait_text("#hosts p", "^Placement group: 2 of 3 voters .* leads.$")
+    page.wait(lambda: column(page, "State") == ["healthy", "healthy", "no answer"], "the states")
     page.save_picture("hosts-degraded")
+    page.check_on_phone("hosts-phone")
     hosts[2].crash()
-    page.wait_text("#state h1", "^No leader answers for 60 of 60 groups$")
-    page.wait_text("#state p", "The placement group has no leader")
+    page.wait_text("#state h1", r"^No leader answers for 60 of 60 groups\.$")
+    page.wait(lambda: column(page, "State")[0] != "healthy", "that the survivor has a problem")
+    hosts[1].crash()
+    page.wait_text("#state h1", "^No host answers this page")
+    assert page.all("#map li")[-1] == "60 unavailable" and len(page.all("#state li")) == 3
 
     field = page.driver.find_element("css selector", "#group input")
     field.clear()
@@ -90,43 +111,49 @@ def test_the_page_of_a_host_follows_the_loss_of_one_host_and_of_the_majority(hos
 
 def test_the_page_of_a_host_shows_10000_groups_with_their_moves_and_keeps_text_as_text(html, page):
     ids = [str(number) for number in (*range(1, 10_000), 2**64 - 1)]
-    overview = {"nodeId": "<i>a", "members": [{"id": "<i>a"}], "stalledLogs": 1,
-                "leads": ids[:-1], "follows": ids[-1:], "changing": ids[4000:4300],
-                "changes": [{"group": ids[4000], "newVoters": ["d"], "leavingVoters": ["c"]}],
-                "problems": [{"problem": "it has failed: <img src=x>", "groups": ids[::97]}]}
-    with pretended_host({"/ui": html, "/raft/overview": json.dumps(overview)}) as url:
-        page.driver.get(url + "/ui")
-        page.wait_text("#state h1", "^No leader answers for 1 of 10,000 groups$")
-        page.save_picture("hosts-many")
-    assert page.all("#state p") == ["The log of host <i>a hangs. Check its disk."]
-    assert page.all("#map li") == ["9,598 healthy", "300 moving", "101 degraded", "1 unavailable"]
-    assert page.all("#moves li") == ["Group 4001 moves from c to d.", "And 299 more."]
-    assert page.all("#problems li")[0].endswith(" and 96 more: it has failed: <img src=x>.") and not page.all("img")
-    assert page.all("canvas", "clientHeight")[0] < 600
-
-
-def test_the_page_of_a_host_blames_a_host_that_answers_it_but_not_its_leaders(html, page):
-    empty = {"members": [], "leads": [], "follows": ["1"], "changing": [], "changes": [], "problems": []}
-    with pretended_host({"/raft/overview": json.dumps({**empty, "nodeId": "2"})}) as other:
-        overview = {**empty, "nodeId": "1", "members": [{"id": "1"}, {"id": "2", "raftUrl": other}], "leads": ["1"],
-                    "follows": [], "problems": [{"problem": "node 2 does not answer", "groups": ["1"]}],
-                    "unhealthyBecauseOf": [{"id": "2", "groups": 1}]}
-        with pretended_host({"/ui": html, "/raft/overview": json.dumps(overview)}) as url:
-            page.driver.get(url + "/ui")
-            page.wait(lambda: page.all("#hosts td:nth-child(5)") == ["healthy", "degrades 1 group"], "the states")
-
-
-def test_the_page_of_a_host_shows_replicas_that_are_set_aside_and_a_rival_as_text(html, page):
     replicas = [{"id": "46-9f", "group": "46", "bytes": 2048, "reason": "It is <b>old.", "inTheWay": False},
                 {"id": "0-1a", "group": "0", "bytes": 7, "reason": "It is damaged.", "inTheWay": True}]
-    overview = {"nodeId": "1", "members": [{"id": "1"}], "leads": ["1"], "follows": [], "changing": [], "changes": [],
-                "problems": [], "setAside": 3, "setAsideBytes": 3 << 20, "setAsideReplicas": replicas,
-                "rival": "Host <b>2 has another placement.", "contradicted": True}
-    with pretended_host({"/ui": html, "/raft/overview": json.dumps(overview)}) as url:
+    answer = overview("<i>a", leads=ids[:-1], follows=ids[-1:], changing=ids[4000:4300],
+                      changes=[{"group": ids[4000], "newVoters": ["d"], "leavingVoters": ["c"]}],
+                      unhealthyGroups=[{"problem": "it has failed: <img src=x>", "groups": ids[::97]}],
+                      problems=[{"kind": "failed", "severity": "critical", "member": "<i>a",
+                                 "cause": "It has <b>failed.", "advice": "Restart <b>it."}],
+                      progress=[{"title": "Drain of <b>c", "unit": "groups", "done": 7, "total": 307}],
+                      setAside=3, setAsideBytes=3 << 20, setAsideReplicas=replicas)
+    with pretended_host({"/ui": html, "/raft/overview": answer}) as url:
         page.driver.get(url + "/ui")
-        page.wait_text("#aside p", r"^And 1 more\. In total: 3 replicas, 3\.0 MiB\.")
-        page.save_picture("hosts-set-aside")
-    assert page.all("#aside td")[:5] == ["1", "46-9f", "46", "2.0 KiB", "It is <b>old."] and not page.all("main b")
-    assert "durable state" in page.all("#aside td")[-1] and page.all("#aside", "hidden") == [False]
-    assert page.all("#state p") == ["The replicas of host 1 may not be those of the cluster.\n"
-                                    "Host 1 reports: Host <b>2 has another placement."]
+        page.wait_text("#state h1", r"^No leader answers for 1 of 10,000 groups\.$")
+        page.save_picture("hosts-many")
+        assert page.all("#state li") == ["It has <b>failed. Restart <b>it."]
+        assert page.all("#map li") == ["9,598 healthy", "300 moving", "101 degraded", "1 unavailable"]
+        assert page.all("#work li") == ["Drain of <b>c7 of 307 groups", "Group 4001 moves from c to d.",
+                                        "And 299 more."]
+        assert page.all("#unhealthy li")[1].endswith(" and 96 more: it has failed: <img src=x>.")
+        page.click("#unhealthy button")
+        assert len(page.all("#unhealthy li:last-child a")) == 104
+        assert page.all("#aside td")[:5] == ["<i>a", "46-9f", "46", "2.0 KiB", "It is <b>old."]
+        assert "durable state" in page.all("#aside td")[-1]
+        assert page.all("#aside p")[0].startswith("And 1 more. In total: 3 replicas, 3.0 MiB.")
+        assert not page.all("main b, main img") and page.all("canvas", "clientHeight")[0] < 600
+
+
+def test_the_page_of_a_host_counts_neither_an_old_leader_nor_a_removed_host_nor_a_stranger(html, page):
+    unreachable = {"kind": "unreachable", "severity": "warning", "member": "2", "cause": "Host 1 cannot reach host 2.",
+                   "advice": "Start it.", "adviceIfRunning": "Check the network."}
+    second = {"/raft/overview": overview("2", placement="a", leads=["1"], terms=[1])}
+    third = {"/raft/overview": overview("3", placement="a")}
+    with pretended_host(second) as cut_off, pretended_host(third) as removed:
+        members = [{"id": "1"}, {"id": "2", "raftUrl": cut_off}, {"id": "3", "raftUrl": removed}]
+        fields = {"placement": "a", "placementLeader": "1", "leads": ["1"], "terms": [2], "problems": [unreachable]}
+        first = {"/ui": html, "/raft/overview": overview("1", members=members, **fields)}
+        with pretended_host(first) as url:
+            page.driver.get(url + "/ui")
+            page.wait(lambda: column(page, "State") == ["healthy", "unreachable", "healthy"], "the states")
+            assert column(page, "Leaders") == ["1", "0", "0"]
+            assert page.all("#state li") == ["Host 1 cannot reach host 2. Check the network."]
+
+            first["/raft/overview"] = overview("1", members=members[:2], **fields)
+            page.wait_text("#state p", "^2 of 2 hosts answer")
+            second["/raft/overview"] = overview("2", placement="b", leads=["1", "2"], terms=[9, 9])
+            page.wait(lambda: column(page, "State") == ["healthy", "mismatch"], "the stranger")
+            assert column(page, "Leaders")[0] == "1" and page.all("#state h1") == ["1 group, with a leader."]

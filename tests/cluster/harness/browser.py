@@ -3,7 +3,8 @@
 import os
 import re
 import shutil
-from collections.abc import Callable, Iterator
+import subprocess
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
@@ -12,6 +13,7 @@ from .waiting import wait_until
 
 CHROMIUM_FLAGS = ["--headless=new", "--disable-gpu", "--force-device-scale-factor=1", "--no-first-run",
                   "--disable-quic", "--disable-background-networking", "--disable-component-update", "--disable-sync"]
+WINDOW = (1280, 1330)
 
 
 class Page:
@@ -32,13 +34,57 @@ class Page:
     def wait(self, condition: Callable[[], object], what: str) -> None:
         wait_until(condition, f"the page shows {what}", interval_s=0.1)
 
+    def leader(self, pattern: str = "n[1-3]") -> str:
+        return self.wait_text("#state h1", f"^({pattern}) leads in term")[1]
+
+    def events(self) -> str:
+        return "\n".join(self.all("#events li"))
+
+    def click(self, selector: str) -> None:
+        """Uses the keyboard, because the text above an element may grow between aiming at it and pressing the mouse."""
+        self.wait(lambda: self.all(selector), selector)
+        self.driver.find_element("css selector", selector).send_keys("\n")
+
+    def press(self, label: str) -> None:
+        self.click(f"button[aria-label='{label}']:enabled")
+
+    def confirm(self) -> str:
+        """Says yes to the question of the page, and returns that question."""
+        from selenium.webdriver.support.expected_conditions import alert_is_present
+
+        question: Any = wait_until(lambda: alert_is_present()(self.driver), "the page asks a question", interval_s=0.1)
+        text = str(question.text)
+        question.accept()
+        return text
+
+    def check_on_phone(self, picture: str) -> None:
+        self.driver.set_window_size(390, 1600)
+        assert self.all("html", "scrollWidth") <= self.all("html", "clientWidth"), "the page is too wide for a phone"
+        self.save_picture(picture)
+        self.driver.set_window_size(*WINDOW)
+
     def save_picture(self, name: str) -> None:
         if folder := os.environ.get("SCREENSHOTS"):
             assert self.driver.save_screenshot(f"{folder}/{name}.png")
 
 
+def _import_certificate(home: Path, certificate: Path) -> None:
+    """Does what docs/operating/admin_pages.md asks of a user. The key and ca.pem are beside the certificate."""
+    database, bundle = home / ".pki/nssdb", home / "client.p12"
+    database.mkdir(parents=True)
+    commands: list[list[str | Path]] = [
+        ["certutil", "-d", f"sql:{database}", "-N", "--empty-password"],
+        ["certutil", "-d", f"sql:{database}", "-A", "-n", "ca", "-t", "C,,", "-i", certificate.with_name("ca.pem")],
+        ["openssl", "pkcs12", "-export", "-in", certificate, "-inkey", certificate.with_suffix(".key"), "-out", bundle,
+         "-passout", "pass:"],
+        ["pk12util", "-d", f"sql:{database}", "-i", bundle, "-W", ""]]
+    for command in commands:
+        subprocess.run(command, check=True, stdin=subprocess.DEVNULL, timeout=60)
+
+
 @contextmanager
-def browser(scratch: Path) -> Iterator[Any]:
+def browser(scratch: Path, certificate: Path | None = None, urls: Sequence[str] = ()) -> Iterator[Any]:
+    """Starts Chromium, which presents `certificate` to the servers at `urls`."""
     # Imported here, so that the other tests can be collected without Selenium.
     from selenium import webdriver
     from selenium.webdriver.chrome.service import Service
@@ -52,7 +98,19 @@ def browser(scratch: Path) -> Iterator[Any]:
         options.add_argument(flag)
     if os.geteuid() == 0:
         options.add_argument("--no-sandbox")  # Chromium does not start as root otherwise
-    with webdriver.Chrome(service=Service(chromedriver), options=options) as driver:
-        driver.set_window_size(1280, 1330)
-        yield driver
-        print(*Page(driver).all("body", "innerText"))  # pytest shows this if the test has failed
+    environment = dict(os.environ)
+    if certificate:
+        _import_certificate(scratch, certificate)
+        environment["HOME"] = str(scratch)
+        choices = {f"{url},*": {"setting": {"filters": [{}]}} for url in urls}  # a user makes them in a dialog
+        options.add_experimental_option(
+            "prefs", {"profile": {"content_settings": {"exceptions": {"auto_select_certificate": choices}}}})
+    options.set_capability("goog:loggingPrefs", {"browser": "SEVERE"})
+    with webdriver.Chrome(service=Service(chromedriver, env=environment), options=options) as driver:
+        driver.set_window_size(*WINDOW)
+        try:
+            yield driver
+        finally:
+            print(*Page(driver).all("body", "innerText"))  # pytest shows this if the test has failed
+        log: Any = driver.execute("getLog", {"type": "browser"})["value"]
+        assert not [line["message"] for line in log if line["source"] == "javascript" and "Uncaught" in line["message"]]
