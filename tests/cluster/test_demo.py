@@ -9,22 +9,11 @@ pytestmark = pytest.mark.serial  # two demos could choose the same ports
 
 
 class DemoPage(Page):
-    def leader(self, pattern="n[1-3]"):
-        return self.wait_text("#state h1", f"^({pattern}) leads in term")[1]
+    def number(self, name):
+        return int(self.wait_text(f"#{name}", r"^[\d,]+$")[0].replace(",", ""))
 
-    def state_of(self, node):
-        rows = zip(self.all("#demo .controls"), self.all("#demo .controls span:first-of-type"), strict=True)
-        return next(state for row, state in rows if row.startswith(node))
-
-    def click(self, label):
-        """Uses the keyboard, because the text above a button may grow between aiming at it and pressing the mouse."""
-        selector = f"button[aria-label='{label}']:enabled"
-        self.wait(lambda: self.all(selector), f"the button {label}")
-        self.driver.find_element("css selector", selector).send_keys("\n")
-
-    def question(self):
-        from selenium.webdriver.support.expected_conditions import alert_is_present
-        return wait_until(lambda: alert_is_present()(self.driver), "the page asks a question", interval_s=0.1)
+    def places_of_buttons(self):
+        return self.all("#break button", "offsetTop") + self.all("#break button", "offsetLeft")
 
 
 @pytest.fixture
@@ -46,47 +35,43 @@ def folders_of_demo(shell):
     return list(shell.cwd.glob("kvserver-demo-*"))
 
 
-def test_a_user_breaks_repairs_and_changes_the_cluster_in_a_browser(shell, demo, page):
-    page.driver.get(f"{url_of(demo)}/ui")
+def test_a_user_breaks_and_repairs_the_cluster_and_sees_that_no_write_is_lost(shell, demo, page):
+    page.driver.get(url_of(demo))
     first = page.leader()
+    page.wait_text(f"#{first} span", "running, leads$")
     page.wait(lambda: len(page.all(".log")) == 3, "three nodes")
+    page.wait_text(".log > small", r"release 0\.\d+\.\d+ · cluster version \d+ · .* of data · .* free$")
     page.wait(lambda: "".join(page.all(".time")[:1]).endswith(" ms"), "a round trip")
     assert fetch("POST", f"{url_of(demo)}/demo?node=n9&action=kill").status == 400
+    places = page.places_of_buttons()
 
-    page.click(f"Kill {first}")
-    page.leader(f"(?!{first})n[1-3]")
+    page.press(f"Pause {first}")
+    second = page.leader(f"(?!{first})n[1-3]")
+    assert page.all("#ring .role").count("leader") <= 1
     page.wait_text("#events ol", rf"{first} does not answer this page\.")
-    assert page.leader() != first
     page.wait(lambda: page.all("#state", "className") == ["degraded"], "a warning")
-    page.save_picture("live-view")
+    page.press(f"Kill {second}")
+    page.wait_text("#client p", "^No write for .* quorum")
+    at_risk = page.number("acknowledged")
+    assert page.places_of_buttons() == places
+    page.check_on_phone("demo-phone")
 
-    page.click(f"Restart {first}")
-    page.wait_text("#events ol", rf"{first} answers again\.")
+    page.press(f"Continue {first}")
+    page.press(f"Restart {second}")
+    page.wait_text("#events ol", rf"{second} answers again\.")
     page.wait(lambda: page.all("#state", "className") == [""], "no warning")
-    for action, state, repair in (("Pause", "paused", "Continue"), ("Cut off", "cut off", "Connect")):
-        page.click(f"{action} {first}")
-        page.wait(lambda: page.state_of(first).endswith(state), f"that {first} is {state}")
-        page.click(f"{repair} {first}")
-        page.wait(lambda: page.state_of(first) == "running", f"that {first} runs")
-
-    page.driver.set_window_size(390, 1600)
-    assert page.all("html", "scrollWidth") <= page.all("html", "clientWidth"), "the page is too wide for a phone"
-    page.save_picture("live-view-phone")
-    page.driver.set_window_size(1280, 1330)
-
-    # The page of a node can change the cluster, if the node leads.
-    page.driver.get(page.driver.execute_script("return nodes.get(leader).urls[0]") + "/ui")
-    target = "n2" if page.leader() == "n1" else "n1"
-    page.wait(lambda: len(page.all("#changes button")) == 6, "the controls")
-    page.click(f"Make leader: {target}")
-    question = page.question()
-    assert question.text == f"Make {target} the leader?"
-    question.accept()
-    page.leader(target)
-    page.wait_text("#changes a", rf"\Aopen the page of {target}$")
+    page.press(f"Cut off {first}")
+    page.wait_text(f"#{first} span", "cut off")
+    page.wait(lambda: page.number("verified") >= at_risk, "that the client has read its writes back")
+    assert page.number("missing") == 0
+    page.save_picture("demo")
+    page.press(f"Connect {first}")
+    page.wait_text(f"#{first} span", "running")
 
     assert demo.stop() == 0
     assert folders_of_demo(shell) == []
+    page.wait_text("#client p", r"^The demo has ended\.$")
+    assert not page.all("#break button:enabled")
 
 
 def test_the_nodes_of_a_killed_demo_delete_their_data_even_if_they_are_paused(shell, demo):

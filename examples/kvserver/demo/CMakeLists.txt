@@ -1,5 +1,5 @@
 if(WIN32)
   target_sources(kvserver_lib PRIVATE no_demo.cpp)
 else()
-  target_sources(kvserver_lib PRIVATE demo.cpp demo_node.cpp node_process.cpp)
+  target_sources(kvserver_lib PRIVATE client.cpp demo.cpp demo_node.cpp node_process.cpp)
 endif()

@@ -1,5 +1,6 @@
 #include "demo/demo.hpp"
 
+#include "demo/client.hpp"
 #include "demo/controls.hpp"
 #include "demo/node_process.hpp"
 
@@ -8,15 +9,16 @@
 #include <libraft/http/json.hpp>
 
 #include <fmt/format.h>
-#include <httplib.h>
+#include <unistd.h>
 
 #include <array>
+#include <cerrno>
 #include <chrono>
 #include <csignal>
 #include <cstdint>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
-#include <future>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -24,6 +26,7 @@
 #include <string>
 #include <system_error>
 #include <thread>
+#include <utility>
 #include <vector>
 
 namespace kvserver {
@@ -35,7 +38,6 @@ using libraft::http::HttpRequest;
 using libraft::http::HttpServer;
 
 constexpr int kNodes = 3;
-constexpr std::chrono::milliseconds kBetweenWrites{20};
 constexpr std::chrono::seconds kStartMax{30};
 
 std::string url_of(int port) {
@@ -84,12 +86,12 @@ int find_free_ports() {
 class Demo {
  public:
   explicit Demo(const char* program);
-  ~Demo();
+  ~Demo() { server_.stop(); }
   Demo(const Demo&) = delete;
   Demo& operator=(const Demo&) = delete;
 
-  /// Becomes ready with the URL of the leader when the cluster has accepted a write.
-  std::future<std::string> leader() { return leader_.get_future(); }
+  /// Returns the URL of the leader, which is empty until the cluster has accepted a write.
+  [[nodiscard]] std::string leader() const { return client_->report().leader; }
   [[nodiscard]] std::string url() const { return url_of(first_port_); }
 
  private:
@@ -97,20 +99,18 @@ class Demo {
   [[nodiscard]] HttpReply states();
   [[nodiscard]] HttpReply act(const HttpRequest& request);
   [[nodiscard]] HttpReply redirect();
-  void write_until_end();
 
   const Folder folder_;
   const int first_port_ = find_free_ports();
   std::mutex mutex_;
   std::vector<std::unique_ptr<NodeProcess>> nodes_;  // guarded by mutex_
+  std::optional<Client> client_;
   HttpServer server_{{.port = static_cast<std::uint16_t>(first_port_)}};
-  std::promise<std::string> leader_;
-  std::promise<void> end_;
-  std::thread writer_;
 };
 
 Demo::Demo(const char* program) {
   std::string peers;
+  std::vector<std::string> client_urls;
   for (int i = 1; i <= kNodes; ++i) peers += (i > 1 ? "," : "") + url_of(first_port_ + 1000 + i);
   for (int i = 1; i <= kNodes; ++i) {
     const std::string name = fmt::format("n{}", i);
@@ -123,20 +123,16 @@ Demo::Demo(const char* program) {
                                             "KV_TRANSPORT=tcp",
                                             "RAFT_SNAPSHOT_THRESHOLD=2000",
                                             "RAFT_DATA_DIR=" + folder_.path().string()};
+    client_urls.push_back(url_of(first_port_ + i));
     nodes_.push_back(std::make_unique<NodeProcess>(program, name, settings, folder_.path()));
   }
+  client_.emplace(std::move(client_urls));
   add_pages();
   if (const auto error = server_.start()) throw std::system_error(error, "cannot serve the page of the demo");
-  writer_ = std::thread([this] { write_until_end(); });
-}
-
-Demo::~Demo() {
-  end_.set_value();
-  writer_.join();
-  server_.stop();
 }
 
 void Demo::add_pages() {
+  server_.route("GET", "/", [](const HttpRequest&) { return libraft::redirect_to_live_view(); });
   server_.route("GET", "/ui", [](const HttpRequest&) {
     HttpReply reply;
     reply.body = std::string(libraft::live_view_page()) + std::string(kControls);
@@ -150,11 +146,18 @@ void Demo::add_pages() {
 }
 
 HttpReply Demo::states() {
-  const std::lock_guard lock(mutex_);
+  const auto in_ms = [](Client::Clock::duration time) {
+    return static_cast<std::uint64_t>(std::chrono::ceil<std::chrono::milliseconds>(time).count());
+  };
+  const Client::Report client = client_->report();
   libraft::http::json::Writer out;
-  out.begin_object();
+  out.begin_object().key("client").begin_object().member("acknowledged", client.acknowledged);
+  out.member("verified", client.verified).member("lost", client.lost);
+  out.member("waitingMs", in_ms(Client::Clock::now() - client.acknowledged_at));
+  out.member("interruptionMs", in_ms(client.interruption)).end_object().key("nodes").begin_object();
+  const std::lock_guard lock(mutex_);
   for (const auto& node : nodes_) out.member(node->name(), node->state());
-  out.end_object();
+  out.end_object().end_object();
   return libraft::http::json_reply(200, out.take().value_or("{}"));
 }
 
@@ -193,39 +196,6 @@ HttpReply Demo::redirect() {
   return error_reply(503, "unavailable", "No node is running.");
 }
 
-/// Sleeps, because the timed wait of a future may follow the wall clock.
-template <class T>
-bool is_ready_after(const std::future<T>& future, std::chrono::milliseconds pause) {
-  std::this_thread::sleep_for(pause);
-  return future.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
-}
-
-/// Writes a few values a second, so that there is something to see.
-void Demo::write_until_end() {
-  const auto end = end_.get_future();
-  int next = 0;
-  std::string target = url_of(first_port_ + 1);
-  auto client = std::make_unique<httplib::Client>(target);
-  bool has_written = false;
-  for (int i = 1; !is_ready_after(end, kBetweenWrites); ++i) {
-    client->set_read_timeout(std::chrono::seconds(1));
-    client->set_keep_alive(true);
-    const auto reply = client->Put("/set", fmt::format(R"({{"key":"counter","value":"{}"}})", i), "application/json");
-    if (reply && reply->status == 200) {
-      if (!has_written) leader_.set_value(target);
-      has_written = true;
-      continue;
-    }
-    std::string ignored;
-    const auto body = reply ? libraft::http::json::parse(reply->body, ignored) : std::nullopt;
-    const auto* const leader = body ? body->find("leader") : nullptr;
-    const std::string* const hint = leader == nullptr ? nullptr : leader->string();
-    next = (next + 1) % kNodes;
-    target = hint != nullptr && !hint->empty() ? *hint : url_of(first_port_ + 1 + next);
-    client = std::make_unique<httplib::Client>(target);
-  }
-}
-
 }  // namespace
 
 int run_demo(const char* program) {
@@ -237,9 +207,9 @@ int run_demo(const char* program) {
   pthread_sigmask(SIG_BLOCK, &ends, nullptr);  // before any thread starts
 
   Demo demo(program);
-  auto leader = demo.leader();
   const auto give_up = std::chrono::steady_clock::now() + kStartMax;
-  while (!is_ready_after(leader, std::chrono::milliseconds(50))) {
+  while (demo.leader().empty()) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(50));
     if (std::chrono::steady_clock::now() > give_up) {
       fmt::print(stderr, "kvserver: the nodes of the demo accepted no write within {} s.\n", kStartMax.count());
       return 1;
@@ -250,7 +220,7 @@ int run_demo(const char* program) {
       if (sigismember(&pending, signal) == 1) return 0;
     }
   }
-  const std::string url = leader.get();
+  const std::string url = demo.leader();
   fmt::print(
       "Three nodes are running on this machine. Watch them in your browser, and kill some:\n\n"
       "  {}/ui\n\n"

@@ -9,6 +9,7 @@
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
+#include <map>
 #include <system_error>
 #include <thread>
 #include <utility>
@@ -35,6 +36,9 @@ class CuttableTransport final : public libraft::Transport, private libraft::Mess
   void stop() noexcept override { transport_->stop(); }
   [[nodiscard]] std::string error_detail() const override { return transport_->error_detail(); }
   [[nodiscard]] std::uint32_t newest_cluster_version() const override { return transport_->newest_cluster_version(); }
+  [[nodiscard]] std::map<libraft::NodeId, libraft::Failure> link_errors() const override {
+    return transport_->link_errors();
+  }
 
  private:
   void receive(std::span<libraft::Message> messages) override {
