@@ -14,9 +14,8 @@
 #include <unistd.h>
 #if defined(__APPLE__) || defined(__FreeBSD__)
 #include <sys/mount.h>
-#else
-#include <sys/statvfs.h>
 #endif
+#include <sys/statvfs.h>
 
 #include <algorithm>
 #include <atomic>
@@ -47,11 +46,30 @@ auto uninterrupted(Call call) {
   return result;
 }
 
+/// Returns the directory that contains `path`. `path` must not end with a slash.
+std::string parent_of(const std::string& path) {
+  const auto slash = path.find_last_of('/');
+  if (slash == std::string::npos) return ".";
+  return slash == 0 ? "/" : path.substr(0, slash);
+}
+
+/// Gives what root has just created to the owner of its directory, whose service could not open it otherwise. That
+/// user may have put a link to a file of root there, so a file with data or with another name stays as it is.
+void inherit_owner(const Descriptor& created, const std::string& path) {
+  struct stat own {};
+  struct stat parent {};
+  if (::geteuid() != 0 || ::stat(parent_of(path).c_str(), &parent) != 0 || parent.st_uid == 0) return;
+  if (::fstat(created.get(), &own) != 0 || own.st_uid != 0) return;
+  if (!S_ISDIR(own.st_mode) && !(S_ISREG(own.st_mode) && own.st_size == 0 && own.st_nlink == 1)) return;
+  [[maybe_unused]] const int result = ::fchown(created.get(), parent.st_uid, parent.st_gid);  // a volume may forbid it
+}
+
 /// Opens a file without waiting, as opening a pipe would. Does not follow a symbolic link.
 Descriptor open_file(const std::string& path, int flags) {
   Descriptor file(
       uninterrupted([&] { return ::open(path.c_str(), flags | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, kFileMode); }));
   if (!file.valid() && errno == EMLINK) errno = ELOOP;  // FreeBSD reports a link in this way
+  if (file.valid() && (flags & O_CREAT) != 0) inherit_owner(file, path);
   return file;
 }
 
@@ -311,13 +329,6 @@ bool is_directory(const std::string& path) {
   return ::stat(path.c_str(), &status) == 0 && S_ISDIR(status.st_mode);
 }
 
-/// Returns the directory that contains `path`. `path` must not end with a slash.
-std::string parent_of(const std::string& path) {
-  const auto slash = path.find_last_of('/');
-  if (slash == std::string::npos) return ".";
-  return slash == 0 ? "/" : path.substr(0, slash);
-}
-
 Result<std::uint64_t> free_bytes_of_volume(const std::string& path) {
 #if defined(__APPLE__) || defined(__FreeBSD__)
   // statvfs() cuts the counts to 32 bits on macOS. On FreeBSD it loses the sign of a count that is below root's
@@ -401,6 +412,11 @@ class PosixFileSystem final : public FileSystem {
     return std::min(*free, room_in_btrfs_quota(path, has_freed).value_or(*free));
   }
 
+  bool lacks_inodes(const std::string& path) override {
+    struct statvfs volume {};
+    return ::statvfs(path.c_str(), &volume) == 0 && volume.f_files != 0 && volume.f_favail == 0;
+  }
+
   /// Some file systems know only that a page is dirty, and not which of its blocks.
   std::uint64_t block_bytes(const std::string& path) override {
     return std::max<std::uint64_t>(block_bytes_of_volume(path), page_bytes());
@@ -436,6 +452,8 @@ class PosixFileSystem final : public FileSystem {
     if (::mkdir(path.c_str(), kDirectoryMode) != 0) {
       if (errno != EEXIST) return last_error();
       if (!is_directory(path)) return file_error(ENOTDIR);
+    } else if (::geteuid() == 0) {
+      inherit_owner(open_file(path, O_RDONLY | O_DIRECTORY), path);
     }
     return sync_directory_at(parent);
   }
