@@ -96,7 +96,6 @@ struct Config {
   std::optional<libraft::TlsFiles> admin_tls;           ///< KV_HTTPS covers the Raft port
   std::optional<libraft::TlsFiles> client_tls;          ///< KV_HTTPS covers the client port; without `ca`, for everyone
   bool anonymous_probes = false;                        ///< KV_ANONYMOUS_PROBES is 1
-  bool is_folder_literal = false;  ///< the folder has the quotes or white space of its settings in its name
 
   /// RAFT_DATA_DIR/<NODE_ID>.
   [[nodiscard]] std::filesystem::path folder() const { return data_dir / path_of(node_id); }

@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <sstream>
 
 namespace kvserver {
 namespace {
@@ -21,16 +20,6 @@ using libraft::http::Settings;
 using libraft::http::split_list;
 
 constexpr std::size_t kPeersMax = 64;
-
-// Splits a list as releases before 0.4.0 did: quotes belong to the names.
-std::vector<std::string> split_literally(const std::string& list) {
-  std::vector<std::string> names;
-  std::istringstream parts(list);
-  for (std::string part; std::getline(parts >> std::ws, part, ',');) {
-    names.push_back(part.substr(0, part.find_last_not_of(" \t") + 1));
-  }
-  return names;
-}
 
 // Reads the variables in order. Only the first mistake is reported, so a step may go on after one.
 class Loader : private Settings {
@@ -67,7 +56,6 @@ class Loader : private Settings {
   const Source& literal_;  // returns a value with its quotes and white space
   Config config_;
   std::string advertised_host_;  // empty without KV_ADVERTISE
-  bool has_literal_name_ = false;
 };
 
 void Loader::load_ports() {
@@ -97,16 +85,10 @@ void Loader::load_folder() {
   const std::filesystem::path old_folder = old_dir / path_of(name.value_or(config_.node_id));
   std::error_code ignored;
   if (old_folder == config_.folder() || !std::filesystem::exists(old_folder, ignored)) return;
-  if (std::filesystem::exists(config_.folder(), ignored)) {
-    return fail(
-        fmt::format("RAFT_DATA_DIR and NODE_ID may mean the folder {} or {}, and both exist. Move away the one "
-                    "that does not have the data of this node.",
-                    in_quotes(config_.folder().string()), in_quotes(old_folder.string())));
-  }
-  has_literal_name_ = name && *name != config_.node_id;
-  config_.data_dir = old_dir;
-  config_.node_id = name.value_or(config_.node_id);
-  config_.is_folder_literal = true;
+  fail(fmt::format(
+      "RAFT_DATA_DIR and NODE_ID name the folder {}, but a release before 0.4.0 has made {} from them. If "
+      "that has the data of this node, see \"From 0.3.0 and earlier\" in the manual. Otherwise move it away.",
+      in_quotes(config_.folder().string()), in_quotes(old_folder.string())));
 }
 
 // The storage and the transport.
@@ -195,7 +177,7 @@ void Loader::load_members() {
   typed.names_setting = "PEER_IDS";
   typed.names = peer_ids(typed.urls.size());
   typed.name_of_port = default_name;
-  typed.allows_quotes = has_literal_name_;
+  typed.allows_quotes = config_.node_id.find_first_of("\"'") == 0;
   typed.own_name_setting = "NODE_ID";
   typed.own_name = typed.names || !config_.join.empty() ? config_.node_id : default_name(config_.raft_port);
   typed.listen = {config_.raft_scheme(), config_.bind, config_.raft_port};
@@ -241,7 +223,7 @@ std::optional<std::vector<std::string>> Loader::peer_ids(std::size_t peers) cons
   const auto given = text("PEER_IDS");
   // After a restore, the nodes get KV_JOIN in place of PEERS.
   if (!given || (peers == 0 && !config_.join.empty())) return std::nullopt;
-  const auto ids = has_literal_name_ ? split_literally(*literal_("PEER_IDS")) : split_list(*given, ",\r\n");
+  const auto ids = split_list(*given, ",\r\n");
   return ids.size() < peers ? split_list(*given) : ids;  // a name may contain a space, so this comes second
 }
 
@@ -270,6 +252,11 @@ void Loader::load_rest() {
   config_.hold_version = flag("KV_HOLD_VERSION");
   config_.forward_writes = flag("KV_FORWARD_WRITES");
   config_.cluster_exists = choice("KV_CLUSTER_STATE", {"new", "existing"}) == 1;
+  std::error_code ignored;  // a cluster that has such a name keeps it
+  const bool is_new = !config_.cluster_exists && config_.join.empty() && !exists(config_.folder(), ignored);
+  if (is_new && config_.is_cluster_named && (config_.cluster.contains(" #") || config_.cluster.contains("\t#"))) {
+    fail(fmt::format("KV_CLUSTER: {} contains a comment. Put it on a line of its own.", in_quotes(config_.cluster)));
+  }
   if (config_.election_timeout < 2 * config_.heartbeat) {
     fail(fmt::format("KV_ELECTION_TIMEOUT_MS: {} is less than twice KV_HEARTBEAT_MS ({}). Change one of them.",
                      config_.election_timeout.count(), config_.heartbeat.count()));

@@ -45,11 +45,6 @@ std::vector<std::string> warnings_of(const Config& config) {
                     "KV_HTTPS=all to demand a certificate.",
                     config.client_port));
   }
-  if (config.is_folder_literal) {
-    warnings.push_back(
-        fmt::format("the data are in {}, because an older release took RAFT_DATA_DIR and NODE_ID literally.",
-                    libraft::http::in_quotes(config.folder().string())));
-  }
   if (config.is_hint_misleading()) {
     warnings.push_back(fmt::format(
         "KV_ADVERTISE is not set: the other nodes send clients to {}, but this node listens on {}. Set it to "

@@ -17,8 +17,7 @@ def der(pem):
 
 ENCODINGS = {
     "DER": der,
-    "UTF-16 of PowerShell": lambda pem: pem.replace("\n", "\r\n").encode("utf-16"),
-    "UTF-16 without a byte order mark": lambda pem: pem.encode("utf-16-be"),
+    "line ends of Windows": lambda pem: pem.replace("\n", "\r\n").encode(),
     "UTF-8 with a byte order mark": lambda pem: pem.encode("utf-8-sig"),
     "indented": lambda pem: textwrap.indent(pem, " \t").encode(),
     "carriage returns": lambda pem: f"Bag Attributes\n{pem}".replace("\n", "\r").encode(),
@@ -153,8 +152,8 @@ def test_a_file_with_an_unreadable_list_is_refused_with_the_cause(site, shell):
     line = len(pem_of(site, "ca").splitlines()) + 1
     for cause, part in [
             (f"line {line} has binary data", der(crl)[:-1]),
-            ("base64 without a BEGIN line", base64.b64encode(der(crl))),
-            ("base64 without a BEGIN line", b"crl: " + base64.b64encode(crl.encode())),
+            (f"line {line} has PEM in UTF-16", crl.replace("\n", "\r\n").encode("utf-16")),
+            (f"line {line + 1} has PEM in UTF-16", b"\n" + crl.encode("utf-16-be")),
             ("a misplaced BEGIN", repr(crl).encode()),
             ("without its END line", textwrap.indent(crl, "  ")[:100].encode()),
             ("a malformed revocation list", crl.replace("\nM", "\n?", 1).encode()),

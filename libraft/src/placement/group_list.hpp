@@ -15,37 +15,17 @@ namespace libraft::placement {
 
 inline constexpr std::uint64_t kGroupListMax = 1'000'000;
 inline constexpr std::string_view kGroupListRule =
-    "must be at most a million numbers from 1 on, alone or in ranges, such as 1-64,70";
+    "must be at most a million numbers from 1 on, alone or in ranges, such as 1-64,70, with no thousands separator and "
+    "no leading zero. Write 1024 for one group, and 1,24 for two";
 
-/// Returns true for a text such as "1,024", "1 024" or "1.500". But "1,500" is a list of two groups.
-[[nodiscard]] inline bool has_thousands_separator(std::string_view text) {
-  constexpr std::string_view kDigits = "0123456789";
-  std::size_t end = text.find_first_not_of(kDigits, text.find_first_of(kDigits));
-  for (std::size_t begin = 0; (begin = text.find_first_of(kDigits, end)) != std::string_view::npos;) {
-    const std::string_view gap = text.substr(end, begin - end);
-    end = text.find_first_not_of(kDigits, begin);
-    const std::string_view number = text.substr(begin, end - begin);
-    if (gap.find('-') != std::string_view::npos) continue;
-    if (number.size() > 1 && number.front() == '0') return true;
-    if (number.size() == 3 && gap.find_first_not_of(", \t\r\n") != std::string_view::npos) return true;
-  }
-  return false;
-}
-
-/// Returns the end of a sentence that says why parse_group_list() refuses the text.
-[[nodiscard]] inline std::string_view rule_broken_by(std::string_view text) {
-  if (!has_thousands_separator(text)) return kGroupListRule;
-  return "must have no thousands separator and no leading zero. Write 1024 for one group, and 1,24 for two";
-}
-
-/// Returns the groups in ascending order, or nullopt if the text breaks a rule. Commas or white space separate.
+/// Returns the groups in ascending order, or nullopt if the text breaks that rule. Commas or white space separate.
 [[nodiscard]] inline std::optional<std::vector<GroupId>> parse_group_list(std::string_view text) {
-  if (has_thousands_separator(text)) return std::nullopt;
   const auto skip = [&text](std::string_view signs) {
     text.remove_prefix(std::min(text.size(), text.find_first_not_of(signs)));
   };
   const auto take_number = [&] {
     std::uint64_t number = 0;  // stays after an error
+    if (text.starts_with('0')) return number;
     const char* const end = std::from_chars(text.data(), text.data() + text.size(), number).ptr;
     text.remove_prefix(static_cast<std::size_t>(end - text.data()));
     skip(" \t");

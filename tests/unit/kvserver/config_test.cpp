@@ -400,10 +400,21 @@ TEST_CASE("data in a folder whose name an older release took literally are not l
                         {"PEER_IDS", "\"n2\""}};
   CHECK(config_of(given).folder() == root.path() + "/data/n1");
   std::filesystem::create_directories(root.path() + "/data\r/\"n1\"");
-  CHECK(config_of(given).folder() == root.path() + "/data\r/\"n1\"");
-  CHECK(config_of(given).peers.at(0).name == "\"n2\"");
-  std::filesystem::create_directories(root.path() + "/data/n1");
-  CHECK_THAT(error_of(given), libraft::test::contains_text("data\\x0d/\"n1\"\", and both exist"));
+  CHECK_THAT(error_of(given), libraft::test::contains_text("data\\x0d/\"n1\"\" from them"));
+  std::filesystem::rename(root.path() + "/data\r", root.path() + "/data");
+  Variables quoted = given;
+  quoted["NODE_ID"] = "'\"n1\"'";
+  quoted["PEER_IDS"] = "'\"n2\"',";
+  CHECK(config_of(quoted).folder() == root.path() + "/data/\"n1\"");
+  CHECK(config_of(quoted).peers.at(0).name == "\"n2\"");
+}
+
+TEST_CASE("a comment behind the name of a new cluster is refused") {
+  const libraft::test::TemporaryDirectory root;
+  const Variables given{{"RAFT_DATA_DIR", root.path()}, {"NODE_ID", "n1"}, {"KV_CLUSTER", "orders # prod"}};
+  CHECK_THAT(error_of(given), libraft::test::contains_text("contains a comment"));
+  std::filesystem::create_directories(root.path() + "/n1");
+  CHECK(config_of(given).cluster == "orders # prod");
 }
 
 TEST_CASE("KV_HTTPS protects the HTTP ports, and their URLs follow") {

@@ -3,7 +3,6 @@
 #include <libraft/http/typed_input.hpp>
 
 #include <algorithm>
-#include <array>
 #include <charconv>
 #include <chrono>
 #include <cstdint>
@@ -13,26 +12,25 @@
 namespace libraft::http {
 namespace {
 
-/// Takes a name in lower case. Other names that begin alike, such as `maxAgents`, belong to the service.
-bool names_max_age(std::string_view letters) {
-  constexpr std::string_view kStem = "maxage";
-  constexpr std::array<std::string_view, 22> kUnits{
-      "",         "n",           "nano", "nanosecond", "u",   "usec",   "micro", "microsecond", "m",    "msec", "milli",
-      "millisec", "millisecond", "sec",  "second",     "min", "minute", "h",     "hr",          "hour", "d",    "day"};
-  if (!letters.starts_with(kStem)) return false;
-  letters.remove_prefix(kStem.size());
-  if (letters.starts_with("in")) letters.remove_prefix(2);
-  if (letters.ends_with('s')) letters.remove_suffix(1);
-  return std::find(kUnits.begin(), kUnits.end(), letters) != kUnits.end();
+/// Returns the name in lower case, and without the signs that separate its words.
+std::string letters_of(std::string_view name) {
+  std::string letters = in_lower_case(name);
+  std::erase_if(letters, [](char c) { return c < 'a' || c > 'z'; });
+  return letters;
+}
+
+/// Returns true if the first words of the name are "max age". A name such as `maxAgents` belongs to the service.
+bool names_max_age(std::string_view name) {
+  const std::string letters = letters_of(name);
+  if (!letters.starts_with("maxage")) return false;
+  const std::string_view rest = name.substr(name.find_first_of("eE") + 1);
+  return letters == "maxagems" || rest.empty() || rest.front() < 'a' || rest.front() > 'z';
 }
 
 /// Ignoring such a parameter would give the client an older answer than it has asked for.
 bool is_misspelled_in(const HttpRequest& request, std::string_view name, bool (*means_it)(std::string_view)) {
-  return std::any_of(request.query.begin(), request.query.end(), [&](const auto& each) {
-    std::string letters = in_lower_case(each.first);
-    std::erase_if(letters, [](char c) { return c == '_' || c == '-' || c == '.' || c == ' '; });
-    return each.first != name && means_it(letters);
-  });
+  return std::ranges::any_of(request.query,
+                             [&](const auto& each) { return each.first != name && means_it(each.first); });
 }
 
 std::optional<HttpReply> read_max_age(const HttpRequest& request, ReadOptions& options) {
@@ -53,7 +51,8 @@ std::optional<HttpReply> read_max_age(const HttpRequest& request, ReadOptions& o
 }  // namespace
 
 std::optional<HttpReply> read_consistency(const HttpRequest& request, ReadOptions& options) {
-  if (is_misspelled_in(request, "consistency", [](std::string_view letters) { return letters == "consistency"; })) {
+  if (is_misspelled_in(request, "consistency",
+                       [](std::string_view name) { return letters_of(name) == "consistency"; })) {
     return error_reply(400, "bad_consistency", "Write the name of the parameter as consistency.");
   }
   if (is_misspelled_in(request, "maxAgeMs", &names_max_age)) {

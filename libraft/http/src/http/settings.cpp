@@ -120,7 +120,9 @@ std::vector<std::string> unknown_variables(const char* const* environment, const
     const auto distance = [&](std::string_view to) { return base::edit_distance(stem, stem_of(to, prefixes)); };
     const auto nearest = std::min_element(known.begin(), known.end(),
                                           [&](auto one, auto other) { return distance(one) < distance(other); });
-    sentences.push_back(fmt::format("{} is unknown, and has no effect. Did you mean {}?", printable(name), *nearest));
+    sentences.push_back(fmt::format("{} is unknown, and has no effect.", printable(name)));
+    if (base::is_typo_of(stem, stem_of(*nearest, prefixes)))
+      sentences.back() += fmt::format(" Did you mean {}?", *nearest);
   }
   std::sort(sentences.begin(), sentences.end());
   return sentences;

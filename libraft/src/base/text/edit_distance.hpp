@@ -24,4 +24,9 @@ namespace libraft::base {
   return row.back();
 }
 
+/// Returns true if a slip of the fingers can turn `known` into `typed`: at most one letter in three differs.
+[[nodiscard]] inline bool is_typo_of(std::string_view typed, std::string_view known) {
+  return 3 * edit_distance(typed, known) <= std::max(typed.size(), known.size());
+}
+
 }  // namespace libraft::base

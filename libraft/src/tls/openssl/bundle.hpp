@@ -28,7 +28,7 @@ struct Bundle {
   std::string unread;  ///< describes the first data outside the blocks that is no comment, if any
 };
 
-/// Reads any sequence of DER and PEM. PEM may be indented, and in UTF-8 or UTF-16.
+/// Reads any sequence of DER and PEM. PEM may be indented.
 [[nodiscard]] Bundle read_bundle(std::string_view bytes);
 
 }  // namespace libraft::tls
