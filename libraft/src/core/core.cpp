@@ -516,6 +516,8 @@ void Core::read_progress(std::vector<PeerProgress>& followers) const {
                          is_behind(*state_, progress), availability_of(*state_, id, progress),
                          is_active(*state_, progress) ? relay_of(*state_, id) : NodeId{},
                          progress.timers().election_timeout, progress.timers().heartbeat_interval});
+    if (const auto* sending = progress.snapshot())
+      followers.back().snapshot_bytes = {sending->stored, sending->meta.size};
   }
 }
 

@@ -10,6 +10,7 @@
 
 #include <fmt/format.h>
 
+#include <atomic>
 #include <memory>
 #include <set>
 #include <string_view>
@@ -59,6 +60,13 @@ class Reporter {
   void note_placement() { is_placed_ = true; }
   [[nodiscard]] bool is_placed() const { return is_placed_; }
 
+  /// See Status::saving_bytes. Any thread may call these two, because a save causes no step of the core.
+  void on_saving(WorkProgress bytes) {
+    saved_bytes_.store(bytes.done, std::memory_order_relaxed);
+    bytes_to_save_.store(bytes.total, std::memory_order_relaxed);
+  }
+  [[nodiscard]] WorkProgress saving() const { return {saved_bytes_, bytes_to_save_}; }
+
   [[nodiscard]] Metrics& metrics() { return metrics_; }
   [[nodiscard]] Marks& marks() { return marks_; }
   [[nodiscard]] const Marks& marks() const { return marks_; }
@@ -75,6 +83,8 @@ class Reporter {
   const std::shared_ptr<Logger> logger_;
   Metrics metrics_;
   Marks marks_;
+  std::atomic<std::uint64_t> saved_bytes_ = 0;
+  std::atomic<std::uint64_t> bytes_to_save_ = 0;
   bool is_old_copy_ = false;
   bool is_placed_ = false;
   Incarnation founder_;            // of the cluster of commit_

@@ -2,13 +2,16 @@
 
 #include "base/to_size.hpp"
 #include "http/blocking.hpp"
+#include "platform/condition.hpp"
 
 #include <libraft/http/json.hpp>
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cstddef>
+#include <future>
 #include <random>
 #include <span>
 #include <utility>
@@ -25,6 +28,7 @@ using Clock = std::chrono::steady_clock;
 constexpr std::uint64_t kPieceBytes = 1u << 20;
 constexpr std::size_t kDownloadsMax = 4;
 constexpr std::chrono::seconds kIdleMax{60};
+constexpr std::chrono::minutes kStandstillMax{10};
 
 std::string parameter(const HttpRequest& request, const char* name) {
   const auto found = request.query.find(name);
@@ -35,6 +39,23 @@ HttpReply too_many_downloads() {
   return error_reply(503, "overloaded", "Too many backups are being fetched.");
 }
 
+/// Waits for as long as the snapshot grows, because the size of a state has no bound.
+Result<Backup> backup_of(RaftNode& node, bool is_local) {
+  if (!is_local) {
+    if (const auto error = node.read_index({.timeout = kStandstillMax}).error()) return error;
+  }
+  const auto made = std::make_shared<std::promise<Result<Backup>>>();
+  std::future<Result<Backup>> result = made->get_future();
+  node.async_backup({Consistency::local, std::chrono::days(7)}, [made](std::error_code error, Backup backup) {
+    made->set_value(error ? Result<Backup>(error) : Result<Backup>(std::move(backup)));
+  });
+  for (WorkProgress before; !platform::is_ready_within(result, kStandstillMax);) {
+    const WorkProgress saved = node.status().saving_bytes;
+    if (std::exchange(before, saved) == saved) return errc::timeout;
+  }
+  return result.get();
+}
+
 }  // namespace
 
 struct Downloads::Download {
@@ -42,6 +63,8 @@ struct Downloads::Download {
   Backup backup;
   std::uint64_t offset = 0;  ///< of the last piece, which a client may ask for again
   std::string last_piece;
+  std::uint64_t size = 0;               ///< constant
+  std::atomic<std::uint64_t> sent = 0;  ///< needs no lock, which a slow disk could hold for long
 };
 
 HttpReply Downloads::begin(const HttpRequest& request, RaftNode& node) {
@@ -49,10 +72,8 @@ HttpReply Downloads::begin(const HttpRequest& request, RaftNode& node) {
   if (consistency != "linearizable" && consistency != "local") {
     return error_reply(400, "bad_consistency", "The consistency must be local or linearizable.");
   }
-  BackupOptions options;
-  if (consistency == "local") options.consistency = Consistency::local;
   return begin(request, [&]() -> std::variant<Backup, HttpReply> {
-    auto backup = node.backup(options);
+    auto backup = backup_of(node, consistency == "local");
     if (!backup) return error_reply(503, "unavailable", "There is no backup: " + backup.error().message() + ".");
     return *std::move(backup);
   });
@@ -66,6 +87,7 @@ HttpReply Downloads::begin(const HttpRequest& request, const Maker& make) {
   auto download = std::make_shared<Download>();
   download->backup = std::get<Backup>(std::move(made));
   const BackupInfo info = download->backup.info();
+  download->size = info.size;
   std::random_device random;
   const std::string id = fmt::format("{:08x}{:08x}", random(), random());
   {
@@ -96,6 +118,7 @@ HttpReply Downloads::piece(const HttpRequest& request) {
       rest = rest.subspan(*count);
     }
     download->offset = next;
+    download->sent = next + piece.size();
     download->last_piece = std::move(piece);
   } else if (offset != std::to_string(download->offset)) {
     return error_reply(400, "bad_offset", fmt::format("The next piece has the offset {}.", next));
@@ -121,6 +144,17 @@ void Downloads::end_idle() {
   }
   // A probe calls this, and it may take long to close a large file.
   if (!idle.empty()) http::try_blocking([&idle] { idle.clear(); });
+}
+
+std::vector<Work> Downloads::work() {
+  std::vector<Work> all;
+  const std::lock_guard lock(mutex_);
+  for (const auto& [id, slot] : slots_) {
+    if (slot.connection.expired()) continue;
+    const std::string title = all.empty() ? "Backup" : fmt::format("Backup {}", all.size() + 1);
+    all.push_back({"backup", title, "bytes", {slot.download->sent, slot.download->size}});
+  }
+  return all;
 }
 
 /// A client may also open a connection for each piece. So a closed one ends a download only if its place is needed, and

@@ -1,6 +1,8 @@
 // Downloads: the backups that clients fetch from a node or a host, piece by piece.
 #pragma once
 
+#include "admin/progress.hpp"
+
 #include <libraft/http/http_server.hpp>
 #include <libraft/raft_node.hpp>
 
@@ -12,6 +14,7 @@
 #include <mutex>
 #include <string>
 #include <variant>
+#include <vector>
 
 namespace libraft::admin {
 
@@ -29,6 +32,8 @@ class Downloads {
   [[nodiscard]] http::HttpReply end(const http::HttpRequest& request);
   /// Ends the downloads that their clients have left, because each keeps a snapshot on the disk.
   void end_idle();
+  /// Returns how far each download is.
+  [[nodiscard]] std::vector<Work> work();
 
  private:
   struct Download;

@@ -1,6 +1,7 @@
 #include "admin/placement_pages.hpp"
 
 #include "admin/audit.hpp"
+#include "admin/progress.hpp"
 #include "admin/recovery_json.hpp"
 #include "admin/replies.hpp"
 #include "base/to_size.hpp"
@@ -53,7 +54,7 @@ NodeId host_in(PlacementPages::Call& call, std::string_view field) {
 
 }  // namespace
 
-const std::array<PlacementPages::Change, 15> PlacementPages::changes{{
+const std::array<PlacementPages::Change, 18> PlacementPages::changes{{
     {"/raft/placement/create-groups", &PlacementPages::create},
     {"/raft/placement/delete-groups", &PlacementPages::erase},
     {"/raft/placement/move", &PlacementPages::move},
@@ -65,6 +66,9 @@ const std::array<PlacementPages::Change, 15> PlacementPages::changes{{
     {"/raft/placement/begin-maintenance", &PlacementPages::begin_maintenance},
     {"/raft/placement/end-maintenance", &PlacementPages::end_maintenance},
     {"/raft/placement/restore", &PlacementPages::restore},
+    {"/raft/placement/plan-restore", &PlacementPages::plan_restore},
+    {"/raft/placement/plan-remove-host", &PlacementPages::plan_removal},
+    {"/raft/placement/plan-rebalance", &PlacementPages::plan_rebalance},
     {"/raft/placement/recover", &PlacementPages::recover},
     {"/raft/placement/plan-recovery", &PlacementPages::plan_recovery},
     {"/raft/placement/apply-recovery", &PlacementPages::apply_recovery},
@@ -114,6 +118,9 @@ std::string PlacementPages::status_json() const {
   for (const auto& [count, groups] : by_voters)
     out.begin_object().member("count", count).member("groups", placement::group_list_text(groups)).end_object();
   out.end_array();
+  std::vector<Work> work;
+  add_work(work, status, labels_);
+  write_work(out, work, labels_);
   return out.member("rebalancing", status.is_rebalancing).end_object().take().value_or("{}");
 }
 
@@ -238,7 +245,7 @@ std::error_code PlacementPages::end_maintenance(std::string_view body, Call& cal
   return placement_.end_maintenance(host, call.options, &call.reason);
 }
 
-std::error_code PlacementPages::restore(std::string_view body, Call& call) const {
+Result<std::unique_ptr<File>> PlacementPages::backup_in(std::string_view body, Call& call) const {
   call.asked.read_body(body, {"file", "replicas", "groups", "replace"});
   if (call.asked.has("replace")) {
     const bool* const replaces = call.asked.body().find("replace")->boolean();
@@ -255,11 +262,62 @@ std::error_code PlacementPages::restore(std::string_view body, Call& call) const
     call.asked.refuse("bad_file", fmt::format("{} is not the absolute path of a regular file on host {}.",
                                               http::in_quotes(path), labels_.text(host_.id())));
   }
-  if (call.asked.refusal()) return {};
-  const auto file = open_backup(path);
-  if (!file) return file.error();
+  if (call.asked.refusal()) return std::unique_ptr<File>();
   call.options.timeout = std::max<Duration>(call.options.timeout, kRestoreTimeout);
-  return placement_.restore(**file, call.options, &call.reason);
+  auto file = open_backup(path);
+  if (!file) {
+    call.reason = fmt::format("host {} cannot open {}: {}. The user that runs the host must be able to read it",
+                              labels_.text(host_.id()), http::in_quotes(path), file.error().message());
+  }
+  return file;
+}
+
+std::error_code PlacementPages::restore(std::string_view body, Call& call) const {
+  const auto file = backup_in(body, call);
+  return file && *file ? placement_.restore(**file, call.options, &call.reason) : file.error();
+}
+
+std::error_code PlacementPages::plan_restore(std::string_view body, Call& call) const {
+  const auto file = backup_in(body, call);
+  if (!file || !*file) return file.error();
+  const Result<RestorePlan> plan = placement_.plan_restore(**file, call.options, &call.reason);
+  if (!plan) return plan.error();
+  http::json::Writer out;
+  out.begin_object().member("ok", true).member("dryRun", true).member("size", plan->bytes);
+  out.member("groups", placement::group_list_text(plan->groups));
+  out.member("replaced", placement::group_list_text(plan->replaced));
+  call.reply = http::json_reply(200, out.end_object().take().value_or("{}"));
+  return {};
+}
+
+std::error_code PlacementPages::plan_removal(std::string_view body, Call& call) const {
+  call.asked.read_body(body, {"id"});
+  const NodeId host = host_in(call, "id");
+  if (call.asked.refusal()) return {};
+  return show_moves(placement_.plan_remove_host(host, call.options, &call.reason), call);
+}
+
+std::error_code PlacementPages::plan_rebalance(std::string_view body, Call& call) const {
+  call.asked.read_body(body, {});
+  if (call.asked.refusal()) return {};
+  return show_moves(placement_.plan_rebalance(call.options, &call.reason), call);
+}
+
+std::error_code PlacementPages::show_moves(const Result<std::vector<ReplicaMove>>& moves, Call& call) const {
+  if (!moves) return moves.error();
+  std::map<std::pair<NodeId, NodeId>, std::vector<GroupId>> by_hosts;
+  for (const ReplicaMove& each : *moves) by_hosts[{each.from, each.to}].push_back(each.group);
+  http::json::Writer out;
+  out.begin_object().member("ok", true).member("dryRun", true).key("moves").begin_array();
+  for (auto& [hosts, groups] : by_hosts) {
+    std::ranges::sort(groups);
+    out.begin_object();
+    if (hosts.first != NodeId{}) out.member("from", labels_.text(hosts.first));
+    if (hosts.second != NodeId{}) out.member("to", labels_.text(hosts.second));
+    out.member("count", groups.size()).member("groups", placement::group_list_text(groups)).end_object();
+  }
+  call.reply = http::json_reply(200, out.end_array().end_object().take().value_or("{}"));
+  return {};
 }
 
 std::error_code PlacementPages::recover(std::string_view body, Call& call) const {

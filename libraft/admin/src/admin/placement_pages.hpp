@@ -8,10 +8,12 @@
 #include <libraft/group_host.hpp>
 
 #include <array>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <vector>
 
 namespace libraft::admin {
 
@@ -33,7 +35,7 @@ class PlacementPages {
     /// Does nothing if it refuses the request.
     std::error_code (PlacementPages::*run)(std::string_view body, Call& call) const;
   };
-  static const std::array<Change, 15> changes;
+  static const std::array<Change, 18> changes;
 
   /// The arguments must outlive this object.
   PlacementPages(GroupHost& host, const Labels& labels, const AdminOptions& options)
@@ -45,6 +47,9 @@ class PlacementPages {
  private:
   [[nodiscard]] std::string status_json() const;
   [[nodiscard]] http::HttpReply carry_out(const Change& change, const http::HttpRequest& request) const;
+  /// Reads the request for a restore. Returns null, and no error, if it refuses that.
+  [[nodiscard]] Result<std::unique_ptr<File>> backup_in(std::string_view body, Call& call) const;
+  std::error_code show_moves(const Result<std::vector<ReplicaMove>>& moves, Call& call) const;
 
   std::error_code create(std::string_view body, Call& call) const;
   std::error_code erase(std::string_view body, Call& call) const;
@@ -57,6 +62,9 @@ class PlacementPages {
   std::error_code begin_maintenance(std::string_view body, Call& call) const;
   std::error_code end_maintenance(std::string_view body, Call& call) const;
   std::error_code restore(std::string_view body, Call& call) const;
+  std::error_code plan_restore(std::string_view body, Call& call) const;
+  std::error_code plan_removal(std::string_view body, Call& call) const;
+  std::error_code plan_rebalance(std::string_view body, Call& call) const;
   std::error_code recover(std::string_view body, Call& call) const;
   std::error_code plan_recovery(std::string_view body, Call& call) const;
   std::error_code give_way(std::string_view body, Call& call) const;

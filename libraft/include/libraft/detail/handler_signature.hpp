@@ -9,12 +9,15 @@
 #include <string>
 #include <system_error>
 #include <type_traits>
+#include <vector>
 
 namespace libraft {
 struct Applied;
 class Backup;
 struct CommandBatch;
 struct RecoveryPlan;
+struct ReplicaMove;
+struct RestorePlan;
 struct Verification;
 }  // namespace libraft
 
@@ -47,6 +50,13 @@ consteval bool check_handler() {
   } else if constexpr (std::is_same_v<Given, HandlerResults<RecoveryPlan, std::string>>) {
     static_assert(
         fits, "the completion handler must be callable as void(std::error_code, libraft::RecoveryPlan, std::string)");
+  } else if constexpr (std::is_same_v<Given, HandlerResults<std::vector<ReplicaMove>, std::string>>) {
+    static_assert(fits,
+                  "the completion handler must be callable as void(std::error_code, std::vector<libraft::ReplicaMove>, "
+                  "std::string)");
+  } else if constexpr (std::is_same_v<Given, HandlerResults<RestorePlan, std::string>>) {
+    static_assert(
+        fits, "the completion handler must be callable as void(std::error_code, libraft::RestorePlan, std::string)");
   } else {
     static_assert(std::is_same_v<Given, HandlerResults<LogId>>, "add the signature of the new request above");
     static_assert(fits, "the completion handler must be callable as void(std::error_code, libraft::LogId)");

@@ -34,7 +34,8 @@ class FileRange final : public File {
     std::uint64_t size = std::numeric_limits<std::uint64_t>::max();
   };
 
-  FileRange(File& file, Range range, std::string known = {}) : file_(file), range_(range), known_(std::move(known)) {}
+  FileRange(File& file, Range range, std::string known = {}, OnRead on_read = {})
+      : file_(file), range_(range), known_(std::move(known)), on_read_(std::move(on_read)) {}
 
   Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
     into = into.first(base::to_size(std::min<std::uint64_t>(into.size(), range_.size - std::min(offset, range_.size))));
@@ -42,6 +43,7 @@ class FileRange final : public File {
         offset < known_.size() ? known_.copy(into.data(), into.size(), base::to_size(offset)) : 0;
     if (copied == into.size()) return copied;
     const Result<std::size_t> count = file_.read_at(range_.offset + offset + copied, into.subspan(copied));
+    if (count && on_read_) on_read_(*count);
     return count ? Result<std::size_t>(copied + *count) : count;
   }
   Result<std::uint64_t> size() override {
@@ -58,6 +60,7 @@ class FileRange final : public File {
   File& file_;
   const Range range_;
   const std::string known_;
+  const OnRead on_read_;
 };
 
 class SetReader {
@@ -142,8 +145,9 @@ std::string head_of_part(std::uint64_t size) {
   return field_of(size);
 }
 
-Expected<BackupContents> verify_backups(File& file) {
-  return SetReader(file).run();
+Expected<BackupContents> verify_backups(File& file, const OnRead& on_read) {
+  FileRange whole(file, {}, {}, on_read);
+  return SetReader(whole).run();
 }
 
 std::string lack_of_backup(const BackupContents& newer, const BackupContents& older) {
@@ -166,8 +170,8 @@ std::string lack_of_backup(const BackupContents& newer, const BackupContents& ol
   return {};
 }
 
-std::unique_ptr<File> open_part(File& file, const BackupPart& part) {
-  return std::make_unique<FileRange>(file, FileRange::Range{part.offset, part.info.size});
+std::unique_ptr<File> open_part(File& file, const BackupPart& part, OnRead on_read) {
+  return std::make_unique<FileRange>(file, FileRange::Range{part.offset, part.info.size}, "", std::move(on_read));
 }
 
 }  // namespace libraft::hosting

@@ -8,6 +8,7 @@
 #include <libraft/file_system.hpp>
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -26,15 +27,18 @@ struct BackupContents {
   std::uint64_t size = 0;
 };
 
+/// Gets the number of bytes of each read.
+using OnRead = std::function<void(std::uint64_t)>;
+
 /// Returns the beginning of a file with this many backups. Each of them follows its head_of_part().
 [[nodiscard]] LIBRAFT_EXPORT std::string head_of_set(std::uint64_t count);
 [[nodiscard]] LIBRAFT_EXPORT std::string head_of_part(std::uint64_t size);
 
 /// Reads a file of either kind once, in order, and compares it with its checksums. See verify_backup().
-[[nodiscard]] LIBRAFT_EXPORT Expected<BackupContents> verify_backups(File& file);
+[[nodiscard]] LIBRAFT_EXPORT Expected<BackupContents> verify_backups(File& file, const OnRead& on_read = {});
 /// Returns what `older` has and `newer` lacks, such as "group 7". It is empty if `newer` continues each history of it.
 [[nodiscard]] LIBRAFT_EXPORT std::string lack_of_backup(const BackupContents& newer, const BackupContents& older);
 /// Returns one part as a file of its own. `file` must outlive it.
-[[nodiscard]] std::unique_ptr<File> open_part(File& file, const BackupPart& part);
+[[nodiscard]] std::unique_ptr<File> open_part(File& file, const BackupPart& part, OnRead on_read = {});
 
 }  // namespace libraft::hosting

@@ -37,36 +37,35 @@ std::uint64_t source_of(const BackupPart& part) {
 class Restore {
  public:
   Restore(HostCluster& cluster, File& backup, PlacementOptions options)
-      : cluster_(cluster),
-        local_(cluster.local()),
-        backup_(backup),
-        options_(std::move(options)),
-        deadline_(node::deadline_after(local_.process.now(), options_.timeout)) {}
+      : cluster_(cluster), local_(cluster.local()), backup_(backup), options_(std::move(options)) {}
+
+  Task<Expected<RestorePlan>> plan() {
+    if (const Expected<> done = co_await check(); !done) co_return std::unexpected(done.error());
+    RestorePlan found;
+    for (const placement::ReplaceGroup& each : replace_.groups) found.replaced.push_back(each.group);
+    placement::Reserve reserve = reservation();
+    for (const BackupPart& part : parts_) found.groups.push_back(group_of(part));
+    for (const GroupId group : found.replaced) reserve.sources.erase(group);
+    placement::Operation trial = std::move(reserve);
+    const std::optional<Failure> refusal = placement::advance(trial, *cluster_.placer().map().copy()).failure;
+    if (refusal) co_return std::unexpected(*refusal);
+    found.bytes = bytes_of_parts();
+    co_return found;
+  }
 
   Task<Expected<>> run() {
-    if (options_.replaces_groups && options_.groups.empty())
-      co_return failed(errc::invalid_argument, "name the groups that go back to the backup");
-    Expected<> done = read_parts();
-    const placement::Operation refresh = placement::Refresh();
-    if (done) done = co_await cluster_.run(refresh, left());
+    Expected<> done = co_await check();
     if (!done) co_return done;
-    is_repeat_ = is_repeat();
-    if (options_.groups.empty() && is_set_) {
-      done = refuse_second_restore();
-    } else if (options_.replaces_groups) {
-      is_in_place_ = true;
-      // This reserves nothing. It refuses a host that could not go on, while the groups still run.
-      placement::Reserve nothing{{}, 0, local_.setup.id};
-      done = co_await cluster_.run(std::move(nothing), left());
-      if (done) done = co_await cluster_.run(replacement_of_all(), left());
-    } else {
-      done = co_await replace_lost_groups();
+    // With `replaces_groups`, a group may run with an earlier restore of this file, which a repeat must not accept.
+    for (const placement::ReplaceGroup& each : replace_.groups) {
+      if (!options_.replaces_groups) cluster_.open_restores().begin(each.group, each.source);
     }
+    if (!replace_.groups.empty()) done = co_await step(std::move(replace_));
     if (!done) co_return done;
     for (const BackupPart& part : parts_) cluster_.open_restores().begin(group_of(part), source_of(part));
-    placement::Reserve reserve{{}, options_.replicas, local_.setup.id};
-    for (const BackupPart& part : parts_) reserve.sources[group_of(part)] = source_of(part);
-    done = co_await cluster_.run(std::move(reserve), left());
+    progress_ = {false, {0, bytes_of_parts()}};
+    advance_to(0);
+    done = co_await step(reservation());
 
     const std::size_t wave_max = std::clamp<std::size_t>(local_.setup.budget.groups_max / 8, 1, kRestoreWaveMax);
     for (std::span<const BackupPart> parts = parts_; done && !parts.empty();) {
@@ -74,14 +73,16 @@ class Restore {
       parts = parts.subspan(wave.size());
       placement::AwaitVoters await{{}, options_.replaces_groups};
       for (const BackupPart& part : wave) {
+        const std::uint64_t end = progress_.bytes.done + part.info.size;
         if (done) done = co_await restore_part(part);
+        if (done) advance_to(end);
         await.groups.push_back(group_of(part));
       }
-      if (done) done = co_await cluster_.run(std::move(await), left());
+      if (done) done = co_await step(std::move(await));
     }
     // The other groups of a running cluster stay where they are.
     const placement::Operation rebalance = placement::Rebalance();
-    if (done && !is_in_place_) done = co_await cluster_.run(rebalance, left());
+    if (done && !is_in_place_) done = co_await step(rebalance);
     // A refusal is not repeated either.
     if (!done && done.error().error != errc::invalid_argument) co_return done;
     for (const BackupPart& part : parts_) cluster_.open_restores().end(group_of(part));
@@ -89,12 +90,54 @@ class Restore {
   }
 
  private:
-  [[nodiscard]] Duration left() const { return time_left(deadline_, local_.process.now()); }
+  /// Each step has the whole timeout, because the size of a backup has no bound.
+  Task<Expected<>> step(placement::Operation operation) { return cluster_.run(std::move(operation), options_.timeout); }
+
+  /// Finds the groups to restore and those to replace, or a reason to refuse. It changes no group.
+  Task<Expected<>> check() {
+    if (options_.replaces_groups && options_.groups.empty())
+      co_return failed(errc::invalid_argument, "name the groups that go back to the backup");
+    Expected<> done = read_parts();
+    const placement::Operation refresh = placement::Refresh();
+    if (done) done = co_await step(refresh);
+    if (!done) co_return done;
+    is_repeat_ = is_repeat();
+    if (options_.groups.empty() && is_set_) co_return refuse_second_restore();
+    if (!options_.replaces_groups) co_return co_await find_lost_groups();
+    is_in_place_ = true;
+    // This reserves nothing. It refuses a host that could not go on, while the groups still run.
+    placement::Reserve nothing{{}, 0, local_.setup.id};
+    done = co_await step(std::move(nothing));
+    if (done) replace_ = replacement_of_all();
+    co_return done;
+  }
+
+  [[nodiscard]] placement::Reserve reservation() const {
+    placement::Reserve reserve{{}, options_.replicas, local_.setup.id};
+    for (const BackupPart& part : parts_) reserve.sources[group_of(part)] = source_of(part);
+    return reserve;
+  }
+
+  [[nodiscard]] std::uint64_t bytes_of_parts() const {
+    std::uint64_t bytes = 0;
+    for (const BackupPart& part : parts_) bytes += part.info.size;
+    return bytes;
+  }
+
+  void advance_to(std::uint64_t bytes) {
+    progress_.bytes.done = std::min(bytes, progress_.bytes.total);
+    cluster_.open_restores().show(progress_);
+  }
+  /// restore_backup() reads each byte twice.
+  [[nodiscard]] OnRead counter() {
+    return [this](std::uint64_t bytes) { advance_to(progress_.bytes.done + bytes / (progress_.is_verifying ? 1 : 2)); };
+  }
 
   [[nodiscard]] Expected<> read_parts() {
-    if (!backup_.size())
-      return failed(errc::invalid_argument, "a restore reads the backup twice, so it needs a regular file");
-    Expected<BackupContents> contents = verify_backups(backup_);
+    const Result<std::uint64_t> size = backup_.size();
+    if (!size) return failed(errc::invalid_argument, "a restore reads the backup twice, so it needs a regular file");
+    progress_ = {true, {0, *size}};
+    Expected<BackupContents> contents = verify_backups(backup_, counter());
     if (!contents) return std::unexpected(contents.error());
     is_set_ = contents->is_set;
     parts_ = std::move(contents->parts);
@@ -152,15 +195,15 @@ class Restore {
   }
 
   /// Refuses the groups that have a quorum, unless the call that this one repeats has restored them.
-  Task<Expected<>> replace_lost_groups() {
+  Task<Expected<>> find_lost_groups() {
     const std::shared_ptr<const placement::ClusterMap> map = cluster_.placer().map().copy();
     const auto is_replaced = [](const auto& each) { return !each.second.ancestors.empty(); };
     is_in_place_ = !options_.groups.empty() || std::any_of(map->groups.begin(), map->groups.end(), is_replaced);
-    Inquiry inquiry{{existing_groups(), {}, std::min(left(), kSilenceTimeouts * cluster_.placer().timeout())}};
+    Inquiry inquiry{
+        {existing_groups(), {}, std::min(options_.timeout, kSilenceTimeouts * cluster_.placer().timeout())}};
     if (inquiry.options.groups.empty()) co_return {};
     const Assessment found = co_await assess(cluster_, inquiry);
     if (!found.outcome) co_return found.outcome;
-    placement::Replace replace;
     for (const BackupPart& part : parts_) {
       const auto is_it = [&part](const Choice& each) { return each.group == group_of(part); };
       const auto choice = std::find_if(found.choices.begin(), found.choices.end(), is_it);
@@ -173,11 +216,10 @@ class Restore {
       if (choice->kind == Choice::Kind::leader) co_return refusal_of(part, choice->reason);
       if (choice->kind != Choice::Kind::no_data && options_.groups.empty())
         co_return refusal_of(part, "It has a replica that may be newer. Recover it, or name it for the restore.");
-      replace.groups.push_back(replacement_of(part, choice->replaces));
+      replace_.groups.push_back(replacement_of(part, choice->replaces));
     }
-    is_in_place_ = is_in_place_ || !replace.groups.empty();
-    for (const placement::ReplaceGroup& each : replace.groups) cluster_.open_restores().begin(each.group, each.source);
-    co_return co_await cluster_.run(std::move(replace), left());
+    is_in_place_ = is_in_place_ || !replace_.groups.empty();
+    co_return {};
   }
 
   /// Deletes nothing: each host sets its replica aside, as after a recovery.
@@ -224,19 +266,21 @@ class Restore {
       const Incarnation incarnation = has_founder ? *decided : Incarnation{local_.process.draw()};
       const RestoredNode node{
           {setup.cluster, group, setup.id, incarnation}, own_address(setup), local_.process.wall_time()};
-      const std::error_code error = restore_backup(*open_part(backup_, part), storage, node, &reason).error();
+      const std::error_code error =
+          restore_backup(*open_part(backup_, part, counter()), storage, node, &reason).error();
       return error ? failure_of(error, fmt::format("group {} could not be restored", group.value), reason)
                    : Expected<>();
     };
-    co_return co_await local_.restore(group, is_restored, write);
+    co_return co_await cluster_.removals().restore(group, is_restored, write);
   }
 
   HostCluster& cluster_;
   LocalGroups& local_;
   File& backup_;
   const PlacementOptions options_;
-  const TimePoint deadline_;
   std::vector<BackupPart> parts_;
+  placement::Replace replace_;
+  RestoreProgress progress_;
   bool is_set_ = false;
   bool is_repeat_ = false;    // of a call that has not succeeded
   bool is_in_place_ = false;  // it goes into a cluster that has been running
@@ -246,7 +290,16 @@ class Restore {
 
 Task<Expected<>> restore_groups(HostCluster& cluster, File& backup, PlacementOptions options) {
   Restore restore(cluster, backup, std::move(options));
-  co_return co_await restore.run();
+  const Expected<> done = co_await restore.run();
+  cluster.open_restores().show(std::nullopt);
+  co_return done;
+}
+
+Task<Expected<RestorePlan>> plan_restore(HostCluster& cluster, File& backup, PlacementOptions options) {
+  Restore restore(cluster, backup, std::move(options));
+  const Expected<RestorePlan> plan = co_await restore.plan();
+  cluster.open_restores().show(std::nullopt);
+  co_return plan;
 }
 
 }  // namespace libraft::hosting

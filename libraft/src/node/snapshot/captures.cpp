@@ -6,6 +6,7 @@
 #include <libraft/error.hpp>
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 namespace libraft::node {
@@ -107,13 +108,14 @@ void Captures::on_begun(CaptureBegun state) {
   const SnapshotMeta meta{state.last, std::move(state.members)};
   errands_.add(
       [this, meta, begun = std::make_shared<BegunCapture>(*std::move(state.capture))] {
-        return finish_capture(std::move(*begun), meta, stop_);
+        return finish_capture(std::move(*begun), meta, stop_, std::bind_front(&Reporter::on_saving, &parts_.reporter));
       },
       [this](const Result<Capture>& capture) { on_finished(capture); });
 }
 
 void Captures::on_finished(const Result<Capture>& capture) {
   is_capturing_ = false;
+  parts_.reporter.on_saving({});
   if (capture) {
     const SnapshotMeta& meta = (*capture)->meta();
     parts_.reporter.log(LogLevel::info, "took a checkpoint after entry {}: {} bytes", meta.last.index.value, meta.size);

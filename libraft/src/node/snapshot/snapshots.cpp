@@ -8,6 +8,7 @@
 
 #include <libraft/error.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -142,6 +143,7 @@ std::error_code Snapshots::write_snapshot(Save& task) {
   TimePoint worked_since = runtime_.now();
   const auto after_write = [&](std::uint64_t saved_bytes) {
     constexpr Duration kWorkMin = std::chrono::microseconds(200);  // shorter pauses cost more than they save
+    parts_.reporter.on_saving({saved_bytes, last_saved_bytes_ == 0 ? 0 : std::max(saved_bytes, last_saved_bytes_)});
     const TimePoint now = runtime_.now();
     if (parts_.pause == nullptr || now - worked_since < kWorkMin) return;
     const Duration pause = pacing_.pause_after(now, now - worked_since, saved_bytes);
@@ -244,7 +246,7 @@ void Snapshots::carry_out(Discard& task) {
 
 void Snapshots::done() noexcept try {
   is_running_ = false;
-  running_save_.reset();
+  if (std::exchange(running_save_, nullptr)) parts_.reporter.on_saving({});
   if (is_closed_) return;
   if (error_) {
     close();
@@ -262,6 +264,7 @@ void Snapshots::done() noexcept try {
 
 void Snapshots::report(Save& task) {
   pacing_.end_save(task.what.last.index);
+  if (!task.error) last_saved_bytes_ = task.finished.meta.size;
   if (!task.error) finished_ = std::move(task.finished);
   is_finished_own_ = true;
   parts_.events.deliver(SnapshotSaved{task.error, task.error ? SnapshotMeta{} : finished_->meta});

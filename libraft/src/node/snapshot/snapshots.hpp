@@ -147,6 +147,7 @@ class Snapshots final : private Job {
   // Used by the background lane while is_running_.
   base::Boxed<Task> task_;
   base::Boxed<Incoming> incoming_;
+  std::uint64_t last_saved_bytes_ = 0;
   std::error_code error_;  // fails the node
   std::string detail_;
 };

@@ -74,9 +74,10 @@ void SnapshotSubsystem::on_notice(Notice& notice) {
   if (auto* begun = std::get_if<SnapshotBegun>(&notice)) save(*begun);
   if (auto* begun = std::get_if<CaptureBegun>(&notice)) captures_->on_begun(std::move(*begun));
   if (const auto* awaited = std::get_if<SnapshotAwaited>(&notice)) {
-    // Pauses may use a quarter of the timeout.
+    // Pauses may use a quarter of the timeout, or of ten minutes if the caller waits for as long as the save advances.
     const TimePoint now = node_.runtime.now();
-    snapshots_.pacing().hurry_from(now + (std::max(awaited->deadline, now) - now) / 4, awaited->index);
+    const auto patience = std::min<Duration>(std::max(awaited->deadline, now) - now, std::chrono::minutes(10));
+    snapshots_.pacing().hurry_from(now + patience / 4, awaited->index);
   }
   if (const auto* backup = std::get_if<OpenBackup>(&notice)) open_backup(backup->id);
   if (std::holds_alternative<PermitsChanged>(notice)) supplier_.resume();

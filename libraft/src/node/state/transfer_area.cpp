@@ -78,15 +78,18 @@ CaptureSlot::~CaptureSlot() {
 }
 
 Result<std::shared_ptr<SnapshotReader>> finish_capture(BegunCapture capture, const SnapshotMeta& meta,
-                                                       const StopFlag& stop) {
+                                                       const StopFlag& stop,
+                                                       const std::function<void(WorkProgress)>& on_read) {
   const std::error_code unwritten = write_rest(capture.slot->folder(), *capture.rest, stop);
   capture.rest.reset();  // it may pin an old state
   if (unwritten) return unwritten;
   const auto reader = FolderReader::open(capture.slot->folder(), meta, capture.slot);
   if (!reader) return reader.error();
   base::Digest digest;
-  const auto hash = [&digest](std::string_view block) {
+  std::uint64_t read = 0;
+  const auto hash = [&](std::string_view block) {
     digest.update(block);
+    if (on_read) on_read({read += block.size(), (*reader)->meta().size});
     return std::error_code{};
   };
   if (const auto error = for_each_block(**reader, stop, hash)) return error;

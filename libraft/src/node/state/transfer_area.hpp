@@ -8,8 +8,10 @@
 
 #include <libraft/durable_state.hpp>
 #include <libraft/state_machine.hpp>
+#include <libraft/status.hpp>
 #include <libraft/storage.hpp>
 
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -40,8 +42,9 @@ struct BegunCapture {
 };
 
 /// Writes the rest of a capture and reads all of it for its digest. Of `meta`, `last` and `configuration` count.
-[[nodiscard]] Result<std::shared_ptr<SnapshotReader>> finish_capture(BegunCapture capture, const SnapshotMeta& meta,
-                                                                     const StopFlag& stop);
+[[nodiscard]] Result<std::shared_ptr<SnapshotReader>> finish_capture(
+    BegunCapture capture, const SnapshotMeta& meta, const StopFlag& stop,
+    const std::function<void(WorkProgress)>& on_read = {});
 
 /// Used by the apply lane and the background lane. The core lets no snapshot arrive while another is restored.
 ///

@@ -316,6 +316,10 @@ std::string Repair::missing_text() const {
 std::string Repair::situation() const {
   const std::string found = "the storage is damaged" + (description_.empty() ? "" : " (" + description_ + ")");
   if (!plan_.missing()) return found + ". The node rebuilds it";
+  if (transfer_ && transfer_->wanted.offset != 0) {
+    return fmt::format("{}. The node has fetched {} of the {} bytes of a snapshot", found, transfer_->wanted.offset,
+                       transfer_->wanted.meta.size);
+  }
   return fmt::format("{}. The node needs an intact copy of {}, and waits for {} that has one", found, missing_text(),
                      can_ask() ? "a peer" : "a leader");
 }
