@@ -9,9 +9,11 @@
 #include <CLI/CLI.hpp>
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <filesystem>
 #include <map>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -84,41 +86,12 @@ std::string value_after(const CLI::App* command, const std::string& word) {
   return option == nullptr || option->get_items_expected_max() == 0 ? "" : option->get_type_name();
 }
 
-/// Gives each `--name=` its empty value as a word, because CLI11 would take the next word instead. Throws if an option
-/// stands in the place of a value, as after `--name $UNSET`.
-std::vector<std::string> with_empty_values(const CLI::App* command, std::vector<std::string> words) {
-  for (std::size_t i = 1; i < words.size() && words[i] != "--"; ++i) {
-    const std::string word = words[i];
-    if (option_in(command, word) == nullptr) {
-      const auto named = command->get_subcommands([&word](const CLI::App* one) { return one->check_name(word); });
-      if (!named.empty()) command = named.front();
-      if (command->get_require_subcommand_min() > 0 && CLI::detail::to_lower(word) == "help") words[i] = "--help";
-    } else if (word.find('=') == word.size() - 1) {
-      words[i].pop_back();
-      if (value_after(command, words[i]).empty()) throw CLI::ArgumentMismatch(words[i] + " takes no empty value.");
-      ++i;
-      words.emplace(words.begin() + static_cast<std::ptrdiff_t>(i));
-    } else if (!value_after(command, word).empty()) {
-      ++i;
-      if (i == words.size() || option_in(command, words[i]) == nullptr) continue;
-      throw CLI::ArgumentMismatch(fmt::format("{0} lacks its value. If that is {1}, write {0}={1}.", word, words[i]));
-    }
-  }
-  return words;
-}
-
-/// Returns a question that names the commands which the user may have meant.
-std::string nearest_commands(const CLI::App& program, const std::string& typed) {
+/// Returns a question that names the command which the user has mistyped, or an empty text.
+std::string nearest_command(const CLI::App& program, const std::string& typed) {
   const std::string word = CLI::detail::to_lower(typed);
-  std::string nearest;
-  std::vector<std::string> containing;
-  for (const CLI::App* command : program.get_subcommands({})) {
-    const std::string& name = command->get_name();
-    if (nearest.empty() || base::edit_distance(word, name) < base::edit_distance(word, nearest)) nearest = name;
-    if (word.size() > 2 && name.find(word) != std::string::npos) containing.push_back(name);
-  }
-  if (containing.empty() || base::edit_distance(word, nearest) <= 1) containing = {nearest};
-  return fmt::format("Did you mean '{}'?", fmt::join(containing, "' or '"));
+  const auto distance = [&word](const CLI::App* command) { return base::edit_distance(word, command->get_name()); };
+  const std::string name = std::ranges::min(program.get_subcommands({}), {}, distance)->get_name();
+  return base::is_typo_of(word, name) ? fmt::format(" Did you mean '{}'?", name) : "";
 }
 
 /// Returns the message of an error, with the help of the argument that is missing.
@@ -137,25 +110,35 @@ std::string message_of(const CLI::ParseError& error, const CLI::App& program) {
 struct CommandLine::App : CLI::App {
   using CLI::App::App;
 
-  /// Throws if one of the words is an option that the program or its command refuses.
-  void check_refusals(const std::vector<std::string>& words) const {
-    const App* command = this;
-    std::vector<std::string> names;
-    for (std::size_t i = 1; i < words.size() && words[i] != "--"; ++i) {
-      const auto named = command->get_subcommands([&](const CLI::App* one) { return one->check_name(words[i]); });
-      if (!named.empty()) command = static_cast<const App*>(named.front());
-      names.push_back(words[i].substr(0, words[i].find('=')));
-      if (!value_after(command, words[i]).empty()) ++i;
+  /// Throws as CLI::App::parse() does.
+  void read(const std::vector<std::string>& given) {
+    words = given;
+    std::vector<std::string> stack;
+    for (const std::string& word : given | std::views::reverse) {
+      // CLI11 would take the next word as the value of `--name=`.
+      const bool has_empty_value = word.starts_with("--") && word.find('=') == word.size() - 1;
+      if (has_empty_value) stack.emplace_back();
+      stack.push_back(word.substr(0, word.size() - (has_empty_value ? 1 : 0)));
     }
-    for (const std::string& name : names) {
-      for (const App* const owner : {command, this}) {
-        const auto found = owner->refusals.find(name);
-        if (found != owner->refusals.end()) throw CLI::ArgumentMismatch(found->second);
-      }
-    }
+    parse(stack);
   }
 
-  std::map<std::string, std::string> refusals;  ///< the advice for each option
+  /// Refuses an option in the place of a value, as after `--name $UNSET`. CLI11 takes any word there.
+  [[nodiscard]] CLI::Validator no_option(const std::string& name) const {
+    const auto judge = [this, name](const std::string& text) -> std::string {
+      const auto* const program = static_cast<const App*>(get_parent() != nullptr ? get_parent() : this);
+      const std::array<std::string, 2> typed{name, text};
+      if (std::ranges::search(program->words, typed).empty()) return {};
+      const std::vector<CLI::App*> chosen = program->get_subcommands();
+      if (option_in(chosen.empty() ? static_cast<const CLI::App*>(program) : chosen.front(), text) == nullptr)
+        return {};
+      return fmt::format("The value is missing. If it is {1}, write {0}={1}.", name, text);
+    };
+    return CLI::Validator(judge, "", "no_option");
+  }
+
+  std::vector<std::string> words;  ///< as the user has typed them
+  std::string topic;               ///< the argument of the command `help`
 };
 
 CommandLine::CommandLine(const std::string& about) : app_(std::make_shared<App>(about)) {
@@ -203,10 +186,19 @@ void CommandLine::require(const char* name) {
 }
 
 void CommandLine::refuse(const char* name, const std::string& advice) {
-  app_->refusals[name] = advice;
+  const auto object = [advice](const std::string&) { throw CLI::ValidationError(advice); };
+  app_->add_option_function<std::string>(name, object)->group("");  // an empty group hides it
+}
+
+void CommandLine::take_at_once(const char* name) {
+  app_->get_option(name)->trigger_on_parse();
 }
 
 CommandLine CommandLine::command(const char* name, const std::string& help) {
+  if (app_->get_require_subcommand_min() == 0) {
+    CLI::App* const guide = app_->add_subcommand("help", "Print the options of a command")->group("Commands");
+    guide->ignore_case()->add_option("command", app_->topic, "the command");
+  }
   const auto added = std::make_shared<App>(help, name);
   added->group("Commands");
   added->ignore_case();
@@ -221,6 +213,7 @@ CommandLine CommandLine::command(const char* name, const std::string& help) {
 void CommandLine::take_text(const char* name, const std::string& help, Empty empty,
                             std::function<void(const std::string&)> take) {
   CLI::Option* const option = app_->add_option_function<std::string>(name, std::move(take), help);
+  option->check(app_->no_option(name));
   if (empty == Empty::refused) option->check(not_empty());
 }
 
@@ -242,11 +235,14 @@ void CommandLine::take_number(const char* name, const std::string& help, double 
 
 std::optional<int> CommandLine::parse(int argc, const char* const* argv) {
   try {
-    const std::vector<std::string> words = with_empty_values(app_.get(), {argv, argv + argc});
-    app_->check_refusals(words);
-    std::vector<const char*> pointers(words.size());
-    std::transform(words.begin(), words.end(), pointers.begin(), [](const std::string& word) { return word.c_str(); });
-    app_->parse(static_cast<int>(pointers.size()), pointers.data());
+    if (argc > 0) app_->name(argv[0]);
+    app_->read({argv + std::min(argc, 1), argv + argc});
+    if (app_->get_subcommands().empty() || chosen() != "help") return std::nullopt;
+    app_->clear();
+    const std::string& topic = app_->topic;
+    const auto named = app_->get_subcommands([&topic](const CLI::App* one) { return one->check_name(topic); });
+    fmt::print("{}", named.empty() ? app_->help() : named.front()->help(app_->get_name()));
+    return 0;
   } catch (const CLI::ParseError& error) {
     const bool lacks_command =
         app_->parsed() && app_->get_require_subcommand_min() > 0 && app_->get_subcommands().empty();
@@ -256,12 +252,11 @@ std::optional<int> CommandLine::parse(int argc, const char* const* argv) {
                        : rest.empty() ? "A command is missing."
                                       : fmt::format("'{}' is not a command.", rest.front()));
     if (lacks_command && !rest.empty() && !rest.front().starts_with('-'))
-      mistake_ += ' ' + nearest_commands(*app_, rest.front());
+      mistake_ += nearest_command(*app_, rest.front());
     fmt::print(stderr, "{}\nRun with --help {}.\n", mistake_,
                lacks_command ? "to see the commands" : "for more information");
     return kUsage;
   }
-  return std::nullopt;
 }
 
 std::string CommandLine::chosen() const {
@@ -269,39 +264,32 @@ std::string CommandLine::chosen() const {
 }
 
 std::vector<std::string> CommandLine::completions(
-    const std::vector<std::string>& words,
-    const std::function<std::vector<std::string>(const std::string&)>& values_of) const {
-  const CLI::App* command = app_.get();
-  std::string value;          // the type of value that the option before needs
-  std::size_t arguments = 0;  // how many the command has already
-  for (std::size_t i = 0; i + 1 < words.size(); ++i) {
-    if (!value.empty()) {
-      value.clear();
-    } else if (words[i].starts_with('-')) {
-      value = value_after(command, words[i]);
-    } else if (command != app_.get()) {
-      ++arguments;
-    } else {
-      const auto named = app_->get_subcommands([&](const CLI::App* one) { return one->get_name() == words[i]; });
-      if (named.empty()) return {};
-      command = named.front();
-    }
+    std::vector<std::string> words, const std::function<std::vector<std::string>(const std::string&)>& values_of) {
+  const bool is_option = !words.empty() && words.back().starts_with('-');
+  if (!words.empty()) words.pop_back();
+  try {
+    app_->read(words);
+  } catch (const CLI::ParseError&) {  // NOLINT(bugprone-empty-catch): the line is not complete yet
   }
+  const CLI::App* command = app_->get_subcommands().empty() ? app_.get() : app_->get_subcommands().front();
+  const std::string value = words.empty() ? "" : value_after(command, words.back());
   if (value.find('|') != std::string::npos) return CLI::detail::split(value, '|');
   if (!value.empty()) return values_of(value);
 
   std::set<std::string> found;  // each command has the option --help
-  if (!words.empty() && words.back().starts_with('-')) {
+  if (is_option) {
     for (; command != nullptr; command = command->get_parent()) {
       for (const CLI::Option* one : command->get_options()) {
-        if (one->nonpositional()) found.insert(one->get_name() + "\t" + one->get_description());
+        if (one->nonpositional() && !one->get_group().empty())
+          found.insert(one->get_name() + "\t" + one->get_description());
       }
     }
   } else if (command == app_.get()) {
     for (const CLI::App* one : app_->get_subcommands({})) found.insert(one->get_name() + "\t" + one->get_description());
   } else {
-    const auto known = command->get_options([](const CLI::Option* one) { return one->get_positional(); });
-    if (arguments < known.size()) return values_of(known[arguments]->get_name(true));
+    for (const CLI::Option* one : command->get_options()) {
+      if (one->get_positional() && one->count() == 0) return values_of(one->get_name(true));
+    }
   }
   return {found.begin(), found.end()};
 }

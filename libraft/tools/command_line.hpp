@@ -59,14 +59,17 @@ class CommandLine {
   /// Makes an argument that was declared before a required one.
   void require(const char* name);
 
-  /// Answers an option that people expect here with `advice`. A command may refuse an option of the program.
+  /// Fills in an option that was declared before as soon as it is read, so that no mistake elsewhere prevents that.
+  void take_at_once(const char* name);
+
+  /// Answers an option that people expect here with `advice`.
   void refuse(const char* name, const std::string& advice);
 
   /// Adds a command, such as `status` in `raftctl status`. Use the result to declare its own options and arguments.
   [[nodiscard]] CommandLine command(const char* name, const std::string& help);
 
   /// Fills in the values. If this returns a number, the program must exit with it: 0 after --help, 2 after an error.
-  /// The message was printed already. In the place of a command, `help` means --help.
+  /// The message was printed already. In the place of a command, `help COMMAND` means `COMMAND --help`.
   [[nodiscard]] std::optional<int> parse(int argc, const char* const* argv);
 
   /// Returns the message of the error that parse() has printed.
@@ -76,13 +79,12 @@ class CommandLine {
   [[nodiscard]] std::string chosen() const;
 
   /// Returns what can stand in place of the last of `words`, so that a shell can complete it. The words follow the name
-  /// of the program. A tab separates an option or a command from its description.
+  /// of the program, and fill in the values as in parse(). A tab separates an option or a command from its description.
   ///
   /// `values_of` returns the values of an argument or of an option. It gets the name of the argument, or the type that
   /// the help shows for the option.
   [[nodiscard]] std::vector<std::string> completions(
-      const std::vector<std::string>& words,
-      const std::function<std::vector<std::string>(const std::string&)>& values_of) const;
+      std::vector<std::string> words, const std::function<std::vector<std::string>(const std::string&)>& values_of);
 
  private:
   void take_text(const char* name, const std::string& help, Empty empty, std::function<void(const std::string&)> take);

@@ -22,15 +22,15 @@ def raftctl(cluster, shell):
 
 def test_an_empty_value_never_takes_the_next_word(raftctl):
     for options, expected in [("--metadata=zone=", (1, "zone=")), ("--metadata= --priority=2", (2, None)),
-                              ("--metadata --zone=", (2, "--zone=")), ("--metadata ''", (2, None)),
+                              ("--metadata --zone", (2, "--zone")), ("--metadata ''", (2, None)),
                               ("--metadata=--priority", (2, "--priority")), ("--cacert= --metadata=", (2, None))]:
         raftctl(f"Set-Member n1 {options}")
         [member] = json.loads(raftctl("members -o json"))["members"]
         assert (member["priority"], member.get("metadata")) == expected, options
-    assert "--metadata lacks its value" in raftctl("set-member n1 --metadata --priority=3", 2)
+    assert "--metadata: The value is missing" in raftctl("set-member n1 --metadata --priority=3", 2)
     assert "is not a whole number" in raftctl("set-member --priority= 3", 2)
     assert "is not a whole number" in raftctl("--group= members", 2)
-    assert "--yes takes no empty value" in raftctl("delete-groups 1 --yes=", 2)
+    assert "not expected" in raftctl("delete-groups 1 --yes=", 2)
 
 
 def test_an_empty_argument_never_selects_the_default(raftctl, shell):
@@ -68,13 +68,12 @@ def test_a_maximum_age_in_another_unit_is_refused(cluster):
 def test_the_answer_to_a_wrong_word_names_the_right_one(shell):
     shell.need("raftctl")
     for line, advice in [
-            ("status --json", "Use -o json."), ("--json", "Use -o json."),
-            ("maintenance", "Did you mean 'begin-maintenance' or 'end-maintenance'?"),
+            ("move-leader", "'move-leader' is not a command.\n"), ("status --json x", '"error":"usage"'),
             ("set_aside", "Did you mean 'set-aside'?"), ("member list", "Did you mean 'members'?"),
             ("stauts", "Did you mean 'status'?"),
             ("set-replicas 1-3 --replicas 3", "as in 'raftctl set-replicas 1-3 5'"),
             ("set-replicas 1-3", "count is required: the voters of each group."),
-            ("restore file --group 46", "name them with --groups"), ("--group=46 restore file", "with --groups"),
+            ("restore file --group 46", "name them with --groups"), ("--group=46 restore file", "takes no --group"),
             ("recover --group 5", "Name the groups in its first argument."),
             ("delete-groups --groups 5", "Name the groups in its first argument."),
             ("set-options --election-timeout-ms 2s", "Give milliseconds, without a unit."),
@@ -92,7 +91,7 @@ def test_a_command_for_hosts_names_its_counterpart_for_a_single_group(raftctl):
                          ("add-host 2 localhost:1", "'raftctl add'"), ("remove-host 2", "'raftctl remove'")]:
         assert advice in raftctl(line, 1), line
     assert "help is not a member" in raftctl("remove help", 1)
-    assert "the new metadata" in raftctl("set-member n1 --metadata --json")
+    assert "the new metadata" in raftctl("set-member n1 --metadata=--json")
 
 
 def test_hosts_answer_a_wrong_command_or_id_with_the_right_one(sandbox, shell):
