@@ -41,6 +41,7 @@ def test_each_outcome_of_raftctl_is_one_line_of_json(cluster, shell):
     partly = outcome(1, "snapshot", "-o", "json")
     assert partly["n1"] > 0 and partly["ok"] is False and "n2 does not answer" in partly["message"]
     assert shell.attempt("bash", "-c", "raftctl members >/dev/full").returncode == 3
+    assert "has no effect.\n" in shell.attempt("raftctl", "members", env={"RAFTCTL_COLOR": "x"}).stderr
     assert "Did you mean RAFTCTL_CACERT?" in shell.attempt("raftctl", "members", env={"RAFTCTL_CA_CERT": "x"}).stderr
 
 

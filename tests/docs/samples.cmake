@@ -70,7 +70,7 @@ add_executable(sample_simulate ${PROJECT_SOURCE_DIR}/docs/samples/simulate.cpp)
 target_link_libraries(sample_simulate PRIVATE libraft::testkit)
 libraft_sample_test("docs: simulate runs" sample_simulate)
 set_tests_properties("docs: simulate runs" PROPERTIES
-  PASS_REGULAR_EXPRESSION "repeat it with: [^\n]*sample_simulate'? --seed 1 ")
+  PASS_REGULAR_EXPRESSION "Seed 1 violates iS7: .*repeat it with: [^\n]*sample_simulate'? --seed 1 ")
 
 # Shows that each sample compiles alone, and gives the linter its flags.
 add_library(samples_alone OBJECT EXCLUDE_FROM_ALL ${samples})

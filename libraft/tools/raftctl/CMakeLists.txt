@@ -1,10 +1,10 @@
 add_library(raftctl_lib STATIC accept_loss.cpp attributes.cpp backup.cpp backup_source.cpp changes.cpp cluster.cpp
-                               commands.cpp download.cpp forget_clients.cpp give_way.cpp groups.cpp host_problems.cpp
-                               hosts.cpp options.cpp output.cpp placement.cpp recover.cpp set_aside.cpp survey.cpp
-                               verify.cpp verify_groups.cpp wait.cpp)
+                               commands.cpp debug.cpp download.cpp explain.cpp give_way.cpp groups.cpp host_problems.cpp
+                               hosts.cpp options.cpp output.cpp placement.cpp progress.cpp recover.cpp set_aside.cpp
+                               survey.cpp verify.cpp wait.cpp)
 target_include_directories(raftctl_lib PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/libraft/src)
 target_include_directories(raftctl_lib PRIVATE ${PROJECT_SOURCE_DIR}/libraft/http/src)
-target_link_libraries(raftctl_lib PUBLIC libraft::http PRIVATE fmt::fmt httplib::httplib)
+target_link_libraries(raftctl_lib PUBLIC libraft::http fmt::fmt PRIVATE httplib::httplib)
 libraft_warnings(raftctl_lib)
 
 libraft_tool(raftctl main.cpp LIBRARIES raftctl_lib)

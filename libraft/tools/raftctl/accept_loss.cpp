@@ -1,46 +1,24 @@
-// raftctl accept-loss: lets nodes or hosts stop waiting for absent voters after a torn write.
+// raftctl accept-loss and forget-clients: the commands that give a guarantee up, so that the cluster can go on.
 #include "commands.hpp"
-#include "hosts.hpp"
 #include "output.hpp"
 #include "survey.hpp"
 
 #include <fmt/format.h>
 
-#include <map>
-
 namespace raftctl {
-namespace {
-
-/// Returns a line for each voter that the status of a node or the summary of a host names as awaited.
-std::string awaited_lines(const std::string& id, const json::Value& page) {
-  const json::Value* const voters = page.find("awaitedVoters");
-  if (voters == nullptr || voters->array() == nullptr) return {};
-  std::string lines;
-  for (const json::Value& voter : *voters->array()) {
-    const std::uint64_t groups = number_in(voter, "groups");
-    lines += fmt::format("{} waits for the log of {}{}.\n", id, text_in(voter, "id"),
-                         groups == 0 ? "" : " in " + counted(groups, "group"));
-  }
-  return lines;
-}
-
-}  // namespace
 
 Report accept_loss(const Cluster& cluster, const Arguments& given) {
-  std::map<std::string, std::string> urls;  // of those that answer, by their ids
+  std::vector<Process> members = processes_of(cluster);
+  std::erase_if(members, [](const Process& member) { return member.status.is_null(); });
+  if (members.empty()) throw Failure(kNotDone, "No member answers at its URL.");
   std::string facts;
-  const std::vector<HostView> hosts = hosts_for_all_groups(cluster);
-  for (const HostView& host : hosts) {
-    if (!host.answers()) continue;
-    urls[host.id] = host.url;
-    facts += awaited_lines(host.id, host.summary);
+  for (const Process& member : members) {
+    for (const json::Value& voter : list_in(member.status, "awaitedVoters")) {
+      const std::uint64_t groups = number_in(voter, "groups");
+      facts += fmt::format("{} waits for the log of {}{}.\n", member.id, text_in(voter, "id"),
+                           groups == 0 ? "" : " in " + counted(groups, "group"));
+    }
   }
-  for (const Sighting& seen : hosts.empty() ? checked_survey(cluster).members : std::vector<Sighting>()) {
-    if (!seen.node) continue;
-    urls[seen.member.id] = seen.node->url;
-    facts += awaited_lines(seen.member.id, seen.node->status);
-  }
-  if (urls.empty()) throw Failure(kNotDone, "No member answers at its URL.");
   // A node under repair names no voter, but may still hold up the repair of another one.
   if (facts.empty()) facts = "No member names a voter that it waits for.\n";
   confirm(given, facts +
@@ -48,7 +26,7 @@ Report accept_loss(const Cluster& cluster, const Arguments& given) {
                      "write that only those have is lost. If you can, start them instead.");
   std::string text = facts;
   bool is_done = true;
-  for (const auto& [id, url] : urls) {
+  for (const auto& [id, url, status] : members) {
     try {
       (void)content_of(cluster.renewed().send(url, "POST", "/raft/accept-loss"), url);
       text += fmt::format("{} accepts the possible loss.\n", id);
@@ -59,6 +37,19 @@ Report accept_loss(const Cluster& cluster, const Arguments& given) {
   }
   if (!is_done) throw Failure(kUnknown, text + "Repeat the command.");
   return {text + "A member that waits votes again after ten election timeouts with a quorum.\n", R"({"ok":true})"};
+}
+
+Report forget_clients(const Cluster& cluster, const Arguments& given) {
+  const Node contact = checked_survey(cluster).contact;
+  confirm(given,
+          "If an expired client then repeats an old request, the request is executed again. Stop such clients first.");
+  Change request;
+  request.path = "/raft/forget-clients";
+  const Answer answer = cluster.renewed().change(request, contact);
+  return {fmt::format("The cluster has forgotten the clients that expired before entry {}.\n"
+                      "If one of them repeats an old request, the request is executed again.\n",
+                      number_in(content_of(answer, ""), "index")),
+          answer.body};
 }
 
 }  // namespace raftctl

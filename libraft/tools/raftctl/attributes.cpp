@@ -52,22 +52,26 @@ Report update_on_hosts(const Cluster& cluster, const std::vector<HostView>& host
           fmt::format("Host {} does not answer. Groups without a replica on another host are unchanged.\n", host.id);
   }
   bool concerns_maintenance = given.priority == 0u;
+  Watch watch(cluster);
   do {
     std::uint64_t replicas = 0;
+    std::uint64_t remaining = 0;
     bool is_complete = true;
     for (const HostView& host : hosts) {
       if (!host.answers()) continue;
-      const Answer answer = cluster.send(host.url, "POST", kAttributesPath, body);
+      const Answer answer = cluster.renewed().send(host.url, "POST", kAttributesPath, body);
       const json::Value counts = is_worth_repeating(answer) ? json::Value() : content_of(answer, host.url);
       concerns_maintenance = concerns_maintenance || is_set_in(counts, "raisedFromZero");
       replicas += number_in(counts, "groups");
-      is_complete = is_complete && !counts.is_null() && number_in(counts, "remaining") == 0;
+      remaining += number_in(counts, "remaining");
+      is_complete = is_complete && !counts.is_null() && remaining == 0;
     }
+    watch.note({{"catch_up", "Update", "replicas", replicas - std::min(remaining, replicas), replicas}});
     if (is_complete && replicas == 0) throw Failure(kNotDone, fmt::format("{} is a member of no group.", given.node));
     if (!is_complete) continue;
     const std::string maintenance = concerns_maintenance ? follow_with_maintenance(cluster, hosts, given) : "";
     return {outcome_of_update(given, " in all of its groups").append(silent).append(maintenance), R"({"ok":true})"};
-  } while (cluster.pause());
+  } while (watch.pause());
   throw Failure(kUnknown, "Not all groups have confirmed the change in time. See 'raftctl groups', and repeat it.");
 }
 

@@ -50,9 +50,19 @@ ClusterIdentity origin_of(const BackupInfo& info) {
           founder == libraft::Incarnation{} ? "" : fmt::format("{:016x}", founder.value)};
 }
 
+/// Shows the progress if the file has a size. A download shows its own.
+libraft::Expected<BackupContents> verify_file(libraft::File& file) {
+  const libraft::Result<std::uint64_t> size = file.size();
+  Works works{{"verify_backup", "Verifying the backup", "bytes", 0, size ? *size : 0}};
+  return libraft::hosting::verify_backups(file, [&](std::uint64_t bytes) {
+    works.front().done += bytes;
+    if (size) show_progress(works);
+  });
+}
+
 /// Behind a load balancer, another node can have made the backup than the one that was checked.
 BackupContents verified(libraft::File& file, const BackupSource& source) {
-  auto contents = libraft::hosting::verify_backups(file);
+  auto contents = verify_file(file);
   if (!contents)
     throw Failure(kNotDone, fmt::format("The backup of {} is not usable: {}.", source.name(), contents.error().reason));
   for (std::size_t i = 0; i < contents->parts.size(); ++i) {
@@ -197,7 +207,7 @@ BackupContents older_backup(const Arguments& given) {
   if (given.is_forced || !fs::exists(given.file, ignored) || fs::is_empty(given.file, ignored)) return {};
   const auto file = libraft::open_backup(given.file);
   check(file.error(), given.file);
-  auto contents = libraft::hosting::verify_backups(**file);
+  auto contents = verify_file(**file);
   if (!contents) throw kept_file(given, "it is no usable backup: " + contents.error().reason);
   return *std::move(contents);
 }
@@ -305,9 +315,7 @@ Report save_all_set_aside(const Cluster& cluster, const Arguments& given) {
   std::string problems;
   const std::vector<SetAside> hosts = means_all(given.node) ? find_all_set_aside(cluster, problems)
                                                             : std::vector{find_set_aside(cluster, given.node, {})};
-  std::error_code error;
-  fs::create_directories(given.file, error);
-  check(error, given.file);
+  check(libraft::posix_file_system()->create_directories(given.file), given.file);
   std::string text;
   json::Writer out;
   out.begin_object().member("ok", true).key("files").begin_array();
@@ -346,9 +354,8 @@ bool is_standard_output(const std::string& path) {
 
 Report back_up(const Cluster& cluster, const Arguments& given) {
   const Destination destination(given);
-  std::vector<HostView> endpoints;
-  if (!cluster.group()) endpoints = look_at_hosts(cluster.with_half_the_time(), cluster.urls(), 0);
-  if (std::any_of(endpoints.begin(), endpoints.end(), [](const HostView& host) { return host.answers(); })) {
+  if (const std::vector<HostView> endpoints = endpoints_of_all_groups(cluster.with_half_the_time());
+      !endpoints.empty()) {
     if (!given.node.empty()) throw Failure(kUsage, "A backup of all groups takes no node. Add --group for one group.");
     return report_of_set(given.file, destination.save({cluster, endpoints, given.is_local}), given.is_local);
   }
@@ -384,7 +391,7 @@ Report check_backup(const Cluster&, const Arguments& given) {
     throw Failure(kUsage, "A backup is binary. Use a file or a pipe.");
   const auto file = libraft::open_backup(given.file);
   check(file.error(), given.file);
-  const auto contents = libraft::hosting::verify_backups(**file);
+  const auto contents = verify_file(**file);
   if (!contents) throw Failure(kNotDone, fmt::format("{}: {}.", shown_path(given.file), contents.error().reason));
   if (contents->is_set) return report_of_set(given.file, *contents, false);
   return report_of_single(given.file, contents->parts.front().info);

@@ -64,13 +64,18 @@ bool BackupSource::is_complete() const {
 
 std::string BackupSource::next_piece() {
   if (!is_set_ && !download_) download_.emplace(cluster_, makers_.front(), is_local_);
-  if (download_ && !download_->is_complete()) return download_->next_piece();
+  if (download_ && !download_->is_complete()) {
+    std::string piece = download_->next_piece();
+    Works works{download_->work()};
+    const std::size_t done = makers_.size() - (download_->is_complete() ? 0 : 1);
+    if (is_set_)
+      works.insert(works.begin(), {"backup", "Backup of all groups", "groups", done, makers_.size() + left_.size()});
+    show_progress(works);
+    return piece;
+  }
   if (!is_set_) throw Failure(kNotDone, makers_.front().url + " has sent an empty backup.");
   const std::size_t count = makers_.size() + left_.size();
   std::string head = makers_.empty() ? libraft::hosting::head_of_set(count) : "";
-  if (10 * makers_.size() / count != 10 * (makers_.size() + 1) / count) {
-    write_text(stderr, fmt::format("Saving group {} of {}.\n", makers_.size() + 1, count));
-  }
   begin_group();
   head += libraft::hosting::head_of_part(download_->size());
   begin_ = std::exchange(end_, end_ + head.size() + download_->size());

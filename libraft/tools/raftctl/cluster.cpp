@@ -3,7 +3,9 @@
 #include "base/printable.hpp"
 #include "json/base64.hpp"
 #include "output.hpp"
+#include "platform/condition.hpp"
 #include "platform/signals.hpp"
+#include "progress.hpp"
 #include "tls/client.hpp"
 
 #include <libraft/http/node_names.hpp>
@@ -17,6 +19,7 @@
 #include <array>
 #include <cstdio>
 #include <fstream>
+#include <future>
 #include <memory>
 #include <thread>
 #include <utility>
@@ -28,7 +31,6 @@ using std::chrono::milliseconds;
 
 // A node that does not answer a question within this time counts as unreachable. One lost packet costs a second.
 constexpr milliseconds kPatience{2000};
-constexpr milliseconds kPause{200};
 constexpr std::chrono::duration<double> kTimeoutMax = std::chrono::hours(10'000);
 constexpr std::size_t kAnswerBytesMax = 16u << 20;
 
@@ -48,18 +50,6 @@ std::string why_nobody_leads(const Node& node) {
   }
   return fmt::format("{} leads, but does not answer at {}. Name a URL at which it answers with --endpoints.", leader,
                      node.leader_url());
-}
-
-std::string why_refused(const Answer& answer, const std::string& url) {
-  if (answer.status == 0) return fmt::format("{} {}.", url, answer.body);
-  const json::Value body = parsed(answer.body);
-  const std::string message = text_in(body, "message");
-  const std::string word = text_in(body, "error");
-  std::string advice;
-  if (word == "read_only") advice = " The service can allow changes with AdminOptions::changes.";
-  if (word == "not_local") advice = " Run raftctl there.";
-  return message.empty() ? fmt::format("{} answered with status {}.", url, answer.status)
-                         : fmt::format("{} answered: {}{}", url, message, advice);
 }
 
 enum class Outcome {
@@ -200,6 +190,18 @@ std::vector<std::string> texts_in(const json::Value& object, std::string_view na
   return texts;
 }
 
+std::string why_refused(const Answer& answer, const std::string& url) {
+  if (answer.status == 0) return fmt::format("{} {}.", url, answer.body);
+  const json::Value body = parsed(answer.body);
+  const std::string message = text_in(body, "message");
+  const std::string word = text_in(body, "error");
+  std::string advice;
+  if (word == "read_only") advice = " The service can allow changes with AdminOptions::changes.";
+  if (word == "not_local") advice = " Run raftctl there.";
+  return message.empty() ? fmt::format("{} answered with status {}.", url, answer.status)
+                         : fmt::format("{} answered: {}{}", url, message, advice);
+}
+
 json::Value content_of(const Answer& answer, const std::string& url) {
   if (answer.status / 100 != 2) throw Failure(kNotDone, why_refused(answer, url));
   return parsed(answer.body);
@@ -322,7 +324,7 @@ std::optional<Node> Cluster::look_at(const std::string& url, std::string& proble
   if (answer.status == 0) {
     problem = answer.body;
   } else if (text_in(node.status, "error") == "starting") {
-    problem = "is still starting";
+    problem = kIsStarting;
   } else if (text_in(node.status, "error") == "needs_group") {
     problem = kNeedsGroup;
   } else if (text_in(node.status, "error") == "no_group") {
@@ -383,6 +385,32 @@ Answer Cluster::send(const Node& node, const std::string& method, const std::str
   return send(node.url, method, is_id ? with_parameter(path, "cluster=" + id) : path, body);
 }
 
+Answer Cluster::send_while(const std::function<bool()>& goes_on, const Node& node, const std::string& path,
+                           const std::string& body) const {
+  const Cluster patient = (kept_ ? *this : with_one_connection()).with_extra_time(std::chrono::days(7));
+  std::string why;
+  auto place = libraft::http::parse_node_url(node.url, why);
+  if (!place) return {0, why, false};
+  if (needs_tls()) place->scheme = "https";
+  std::unique_ptr<httplib::ClientImpl>& client = patient.kept_->client;
+  if (!client) client = client_of(*place, tls_);
+  std::future<Answer> answer = std::async(std::launch::async, [&] { return patient.send(node, "POST", path, body); });
+  const libraft::platform::PipeGuard guard;
+  bool is_given_up = false;
+  while (!libraft::platform::is_ready_within(answer, kPause)) {
+    is_given_up = is_given_up || !goes_on();
+    if (is_given_up) client->stop();  // it has no effect before the connection stands
+  }
+  Answer result = answer.get();
+  if (!is_given_up || result.status != 0 || !result.was_sent) return result;
+  return {0, fmt::format("has shown no progress for {} s", std::chrono::duration<double>(timeout_).count())};
+}
+
+json::Value Cluster::page(const std::string& url, const std::string& path) const {
+  const Answer answer = renewed().send(url, "GET", path);
+  return answer.status == 200 ? parsed(answer.body) : json::Value();
+}
+
 Answer Cluster::change(const Change& change, const Node& contact) const {
   bool may_be_done = false;
   for (Node node = contact;;) {
@@ -395,7 +423,7 @@ Answer Cluster::change(const Change& change, const Node& contact) const {
           return answer;
         case Outcome::begun:
           if (!change.waits) return answer;
-          fmt::print(stderr, "{}\n", change.notice);
+          write_text(stderr, change.notice + '\n');
           return wait_for_members(node);
         case Outcome::unknown:
           if (!change.is_repeatable) throw unconfirmed();
@@ -415,9 +443,14 @@ Answer Cluster::change(const Change& change, const Node& contact) const {
 
 /// To send the change again would undo what another administrator has changed since then.
 Answer Cluster::wait_for_members(const Node& contact) const {
-  while (pause()) {
-    const auto node = leader(contact);
-    if (node && !node->members.is_changing) return {200, node->members.json};
+  for (Watch watch(*this); watch.pause();) {
+    const auto node = renewed().leader(contact);
+    if (!node) continue;
+    if (!node->members.is_changing) return {200, node->members.json};
+    Works works;
+    add_works(works, node->status);
+    std::erase_if(works, [&](const Work& work) { return !std::ranges::contains(node->members.new_voters, work.node); });
+    watch.note(works);
   }
   throw unconfirmed();
 }
@@ -426,12 +459,6 @@ Cluster Cluster::renewed() const {
   Cluster copy = *this;
   copy.deadline_ = std::chrono::steady_clock::now() + timeout_;
   return copy;
-}
-
-Cluster Cluster::without_timeout() const {
-  Cluster copy = *this;
-  copy.timeout_ = std::chrono::days(1);
-  return copy.renewed();
 }
 
 Cluster Cluster::with_extra_time(milliseconds extra) const {

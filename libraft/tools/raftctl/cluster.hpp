@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <stdexcept>
@@ -33,6 +34,12 @@ class Failure : public std::runtime_error {
 
 /// The problem that Cluster::look_at() reports for a host of many groups, if the command names none.
 inline constexpr std::string_view kNeedsGroup = "hosts many groups. Name one with --group, or see 'raftctl groups'";
+
+/// The time between two attempts.
+inline constexpr std::chrono::milliseconds kPause{200};
+
+/// The one for a node that has no status yet.
+inline constexpr std::string_view kIsStarting = "is still starting";
 
 /// The answer of a node.
 struct Answer {
@@ -77,8 +84,8 @@ struct Members {
 /// A node that has answered.
 struct Node {
   std::string url;
-  json::Value status;  ///< from its page /raft/status
-  Members members;
+  json::Value status = {};  ///< from its page /raft/status
+  Members members = {};
 
   [[nodiscard]] std::string name() const;
   [[nodiscard]] bool leads() const;
@@ -109,6 +116,8 @@ struct Change {
 [[nodiscard]] std::vector<std::string> texts_in(const json::Value& object, std::string_view name);
 /// Returns the JSON of a successful answer. Throws Failure for any other one.
 [[nodiscard]] json::Value content_of(const Answer& answer, const std::string& url);
+/// Returns a sentence about an answer that is no success.
+[[nodiscard]] std::string why_refused(const Answer& answer, const std::string& url);
 /// Returns true if the same request can succeed later, or on another node.
 [[nodiscard]] bool is_worth_repeating(const Answer& answer);
 /// Returns the field `error` of an answer, or an empty text.
@@ -134,6 +143,7 @@ class Cluster {
   [[nodiscard]] const std::vector<std::string>& urls() const { return urls_; }
   [[nodiscard]] std::optional<std::uint64_t> group() const { return group_; }
   [[nodiscard]] std::chrono::milliseconds timeout() const { return timeout_; }
+  [[nodiscard]] std::chrono::steady_clock::time_point deadline() const { return deadline_; }
 
   /// Returns the leader of the cluster of `contact`, or nothing if none answers.
   [[nodiscard]] std::optional<Node> leader(const Node& contact) const;
@@ -145,16 +155,19 @@ class Cluster {
   /// Sends a request that a node of another cluster refuses, in case the URL of `node` leads to one by now.
   [[nodiscard]] Answer send(const Node& node, const std::string& method, const std::string& path,
                             const std::string& body = {}) const;
+  /// Sends a POST that may take any time, and gives it up when `goes_on` returns false. That must not throw.
+  [[nodiscard]] Answer send_while(const std::function<bool()>& goes_on, const Node& node, const std::string& path,
+                                  const std::string& body = {}) const;
+  /// Returns a page of JSON, or null if the node does not serve it now. The request has the whole timeout.
+  [[nodiscard]] json::Value page(const std::string& url, const std::string& path) const;
   /// Sends a change to the leader of the cluster of `contact`, and waits until the members no longer change. Waits for
   /// a leader if necessary. Returns the members. Another change can have replaced this one, so look at them. Throws
-  /// Failure if the cluster refuses the change, or if the time is up.
+  /// Failure if the cluster refuses the change, or if it has not advanced for the timeout.
   [[nodiscard]] Answer change(const Change& change, const Node& contact) const;
   /// Waits a moment before the next attempt. Returns false if the time is up.
   [[nodiscard]] bool pause() const;
   /// Returns the same cluster with the whole timeout left.
   [[nodiscard]] Cluster renewed() const;
-  /// Returns the same cluster for a request that may take hours.
-  [[nodiscard]] Cluster without_timeout() const;
   /// Returns the same cluster with the whole timeout left, and `extra` beyond it.
   [[nodiscard]] Cluster with_extra_time(std::chrono::milliseconds extra) const;
   /// Returns one group on the hosts with these URLs, with the whole timeout left.

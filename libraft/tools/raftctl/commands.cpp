@@ -1,9 +1,9 @@
 #include "commands.hpp"
 
-#include "base/printable.hpp"
+#include "explain.hpp"
 #include "output.hpp"
+#include "progress.hpp"
 #include "survey.hpp"
-#include "table.hpp"
 
 #include <libraft/versions.hpp>
 
@@ -24,31 +24,6 @@ std::string state_of(const Sighting& seen) {
   return node->status.find("repair") != nullptr ? "repairing" : text_in(node->status, "state");
 }
 
-/// A sentence in the status of a node, and how the report introduces it.
-struct Concern {
-  const char* field;
-  const char* introduction;
-};
-constexpr std::array kConcerns{Concern{"repair", "repairs its data"}, Concern{"abstention", "abstains"},
-                               Concern{"addressMismatch", "warns"}, Concern{"foundingRisk", "warns"}};
-
-std::string concerns_of(const Node& node) {
-  std::string text;
-  for (const Concern& concern : kConcerns) {
-    const std::string sentence = text_in(node.status, concern.field);
-    if (!sentence.empty()) text += fmt::format("{} {}: {}.\n", node.name(), concern.introduction, sentence);
-  }
-  return text;
-}
-
-/// Returns true if `leader` gets answers from a member.
-bool answers(const Node& leader, const std::string& member) {
-  const json::Array& peers = list_in(leader.status, "peers");
-  return std::any_of(peers.begin(), peers.end(), [&](const json::Value& peer) {
-    return text_in(peer, "id") == member && is_set_in(peer, "answers");
-  });
-}
-
 /// Returns the object with the versions of a member: its own status or, if that is out of reach, what the leader knows.
 /// Null if neither is there.
 const json::Value* versions_of(const std::optional<Node>& node, const Node& contact, const std::string& member) {
@@ -57,17 +32,6 @@ const json::Value* versions_of(const std::optional<Node>& node, const Node& cont
     if (text_in(peer, "id") == member && peer.find("newestClusterVersion") != nullptr) return &peer;
   }
   return nullptr;
-}
-
-/// Returns "10", or "10/1" if there is a state machine version.
-std::string version_text(std::uint64_t cluster, std::uint64_t state_machine) {
-  return state_machine == 0 ? std::to_string(cluster) : fmt::format("{}/{}", cluster, state_machine);
-}
-
-std::string member_version_text(const json::Value* versions) {
-  if (versions == nullptr) return {};
-  return version_text(number_in(*versions, "newestClusterVersion"), number_in(*versions, "newestStateMachineVersion")) +
-         (is_set_in(*versions, "holdsVersions") ? " (holds)" : "");
 }
 
 /// Names the step for each member that is older than the floor. An old contact does not know that step.
@@ -83,9 +47,8 @@ std::string remarks_on_old_members(const Survey& found, const std::string& expla
   return text;
 }
 
-std::string status_json(const Survey& found) {
+void write_status(json::Writer& out, const Survey& found) {
   const Node& contact = found.contact;
-  json::Writer out;
   out.begin_object()
       .member("leaderId", contact.leads() ? contact.name() : "")
       .member("mayFail", number_in(contact.status, "mayFail"))
@@ -97,47 +60,36 @@ std::string status_json(const Survey& found) {
     const Member& member = seen.member;
     out.begin_object().member("id", member.id).member("role", member.role).member("raftUrl", member.raft_url);
     out.member("state", state_of(seen));
-    if (!seen.mismatch.empty()) out.member("mismatch", seen.mismatch);
+    if (!seen.mismatch.empty()) write_problems(out.member("mismatch", seen.mismatch), seen.own_problems);
     if (seen.node) {
-      for (const char* name : {"term", "commitIndex", "lastApplied", "snapshotIndex"}) {
-        out.member(name, number_in(seen.node->status, name));
-      }
-      for (const Concern& concern : kConcerns) {
-        const std::string sentence = text_in(seen.node->status, concern.field);
-        if (!sentence.empty()) out.member(concern.field, sentence);
-      }
+      copy_members(out, seen.node->status,
+                   {"term", "commitIndex", "lastApplied", "snapshotIndex", "release", "dataBytes", "freeBytes"});
+      copy_members(out, seen.node->status, {"failure", "repair", "abstention", "addressMismatch", "foundingRisk"});
+      write_problems(out, list_in(seen.node->status, "problems"));
     }
     if (const json::Value* versions = versions_of(seen.node, contact, member.id)) {
-      out.member("newestClusterVersion", number_in(*versions, "newestClusterVersion"))
-          .member("newestStateMachineVersion", number_in(*versions, "newestStateMachineVersion"))
-          .member("holdsVersions", is_set_in(*versions, "holdsVersions"));
+      copy_members(out, *versions, {"newestClusterVersion", "newestStateMachineVersion", "holdsVersions"});
     }
     out.end_object();
   }
-  out.end_array().end_object();
-  return out.take().value_or("{}");
-}
-
-std::string explanation_of(const Cluster& cluster, const Node& node, const std::string& query = {}) {
-  const Answer answer = cluster.send(node, "GET", "/explain" + query);
-  if (answer.status != 200) (void)content_of(answer, node.url);
-  return libraft::base::printable(answer.body, "\n");
+  out.end_array();
 }
 
 /// Returns the last entry that the new snapshot of `node` covers.
 std::uint64_t take_snapshot(const Cluster& cluster, const Node& node) {
   const std::uint64_t wanted = number_in(node.status, "lastApplied");
-  const Answer answer = cluster.send(node, "POST", "/raft/snapshot");
+  const Answer answer = cluster.renewed().send(node, "POST", "/raft/snapshot");
   if (!answer.was_sent) throw Failure(kNotDone, fmt::format("{} {}.", node.url, answer.body));
   std::uint64_t saved = answer.status == 0 ? 0 : number_in(content_of(answer, node.url), "snapshotIndex");
-  while (saved < wanted) {
-    if (!cluster.pause()) {
-      throw Failure(kUnknown,
-                    fmt::format("{} is still taking its snapshot. See 'raftctl status -o json'.", node.name()));
+  for (Watch watch(cluster.renewed()); saved < wanted;) {
+    if (!watch.pause()) {
+      throw Failure(kUnknown, fmt::format("The snapshot of {} does not advance. See 'raftctl status'.", node.name()));
     }
     std::string ignored;
-    const auto now = cluster.look_at(node.url, ignored);
-    if (now && now->name() == node.name() && !now->is_foreign_to(node)) saved = number_in(now->status, "snapshotIndex");
+    const auto now = cluster.renewed().look_at(node.url, ignored);
+    if (!now || now->name() != node.name() || now->is_foreign_to(node)) continue;
+    saved = number_in(now->status, "snapshotIndex");
+    watch.note(saving_in(now->status));
   }
   return saved;
 }
@@ -145,12 +97,6 @@ std::uint64_t take_snapshot(const Cluster& cluster, const Node& node) {
 Report describe_hosts(const Cluster& cluster, const Arguments& given) {
   if (!given.is_watching) fmt::print(stderr, "These hosts have many groups. Name one with --group to see its nodes.\n");
   return show_groups(cluster, given);
-}
-
-Report report_of_explanation(const std::string& text) {
-  json::Writer out;
-  out.begin_object().member("explanation", text).end_object();
-  return {text, out.take().value_or("{}")};
 }
 
 std::string change_in(const Members& members) {
@@ -166,29 +112,31 @@ std::string change_in(const Members& members) {
 Report show_status(const Cluster& cluster, const Arguments& given) try {
   const Survey found = survey(cluster);
   const Node& contact = found.contact;
-  std::vector<std::array<std::string, 7>> rows{{"NODE", "STATE", "TERM", "COMMITTED", "APPLIED", "URL", "VERSION"}};
-  std::string notes = fmt::format(
-      "The cluster has version {}.\n",
-      version_text(number_in(contact.status, "clusterVersion"), number_in(contact.status, "stateMachineVersion")));
+  std::vector<std::array<std::string, 10>> rows{
+      {"NODE", "STATE", "TERM", "COMMITTED", "APPLIED", "URL", "VERSION", "RELEASE", "DATA", "FREE"}};
+  std::string notes = fmt::format("The cluster has version {}.\n", version_text(contact.status, false));
+  Works works;
   for (const Sighting& seen : found.members) {
     const Member& member = seen.member;
     const std::string state = state_of(seen);
     const auto number = [&](const char* name) {
       return seen.node ? std::to_string(number_in(seen.node->status, name)) : std::string();
     };
+    const json::Value* const versions = versions_of(seen.node, contact, member.id);
+    const auto [release, data, room] = seen.node ? release_and_sizes(seen.node->status) : std::array<std::string, 3>();
+    if (seen.node) add_works(works, seen.node->status);
     rows.push_back({member.id, member.role == "learner" && state == "follower" ? "learner" : state, number("term"),
                     number("commitIndex"), number("lastApplied"), member.raft_url,
-                    member_version_text(versions_of(seen.node, contact, member.id))});
-    if (!seen.node && seen.mismatch.empty() && answers(contact, member.id)) {
-      notes += fmt::format("{} answers the leader, but its admin endpoints cannot be reached from here.\n", member.id);
-    }
-    // The explanation below has those of the contact.
-    if (seen.node && member.id != contact.name()) notes += concerns_of(*seen.node);
+                    versions == nullptr ? "" : version_text(*versions, true), release, data, room});
   }
   const std::string mismatches = mismatches_in(found);
-  notes += mismatches.empty() ? explanation_of(cluster, contact) : mismatches + "\n";
+  notes += (mismatches.empty() ? "" : mismatches + "\n") + explanation_of(cluster, found).text;
   notes += remarks_on_old_members(found, notes);
-  return {table(rows) + "\n" + notes, status_json(found), contact.leads() && mismatches.empty() ? kDone : kNotDone};
+  json::Writer out;
+  write_status(out, found);
+  notes += report_works(works, out);
+  return {table(rows) + "\n" + notes, out.end_object().take().value_or("{}"),
+          contact.leads() && mismatches.empty() ? kDone : kNotDone};
 } catch (const NeedsGroup&) {
   return describe_hosts(cluster, given);
 }
@@ -203,20 +151,6 @@ Report show_members(const Cluster& cluster, const Arguments&) {
                     one.metadata});
   }
   return {table(rows) + change_in(members), members.json};
-}
-
-Report explain(const Cluster& cluster, const Arguments& given) try {
-  const Survey found = survey(cluster);
-  const std::string text =
-      explanation_of(cluster, found.contact, given.entry ? fmt::format("?entry={}", *given.entry) : "");
-  // Other commands refer to this one, so a mismatch must not hide the explanation.
-  if (const std::string mismatches = mismatches_in(found); !mismatches.empty()) {
-    throw Failure(kNotDone, mismatches + "\n\n" + text.substr(0, text.find_last_not_of('\n') + 1));
-  }
-  return report_of_explanation(text);
-} catch (const NeedsGroup&) {
-  if (given.entry) throw;
-  return report_of_explanation(describe_hosts(cluster, given).text);
 }
 
 Report transfer(const Cluster& cluster, const Arguments& given) {

@@ -49,10 +49,10 @@ struct Arguments {
   std::optional<std::string> chosen_groups = {};  ///< of a backup
   std::string set_aside = {};                     ///< the ids of replicas that are set aside
   std::optional<std::string> placement = {};      ///< of another cluster
-  bool is_dry_run = false;
-  bool is_confirmed = false;     ///< the command asks no question
-  bool is_forced = false;        ///< the command also destroys what may be the last copy of data
-  bool replaces_groups = false;  ///< a restore also takes groups with a quorum back
+  bool is_dry_run = false;                        ///< the command only shows what it would do
+  bool is_confirmed = false;                      ///< the command asks no question
+  bool is_forced = false;                         ///< the command also destroys what may be the last copy of data
+  bool replaces_groups = false;                   ///< a restore also takes groups with a quorum back
 };
 
 /// The output of a command.
@@ -66,6 +66,7 @@ struct Report {
 [[nodiscard]] Report show_status(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report show_members(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report explain(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report debug(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report add(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report remove(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report replace(const Cluster& cluster, const Arguments& given);

@@ -1,10 +1,8 @@
 #include "download.hpp"
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <csignal>
-#include <cstdio>
 #include <utility>
 
 namespace raftctl {
@@ -16,36 +14,30 @@ void check_interruption() {
   if (is_interrupted != 0) throw Failure(kNotDone, "The backup was interrupted.");
 }
 
-/// A terminal gets one line that changes, and a log one line for each tenth.
-void show_progress(std::uint64_t before, std::uint64_t done, std::uint64_t size) {
-  const bool is_terminal = isatty(STDERR_FILENO) != 0;
-  if (!is_terminal && (10 * before / size == 10 * done / size || (before == 0 && done == size))) return;
-  const char end = is_terminal && done < size ? '\r' : '\n';
-  std::fputs(fmt::format("{:3} % of {} bytes{}", 100 * done / size, size, end).c_str(), stderr);
-}
-
 }  // namespace
 
 Download::Download(const Cluster& cluster, const Node& node, bool is_local)
     : cluster_(cluster.with_one_connection()), url_(node.url), path_("/raft/backup") {
-  begin([&](const Cluster& patient) {
-    return patient.send(node, "POST", is_local ? path_ + "?consistency=local" : path_);
-  });
+  Watch watch(cluster.renewed(), [this](const Cluster& nodes) { return saving_in(nodes.page(url_, "/raft/status")); });
+  begin(node, is_local ? "?consistency=local" : "", watch);
 }
 
 Download::Download(const Cluster& cluster, const HostView& host, const std::string& replica)
     : cluster_(cluster.with_one_connection()), url_(host.url), path_("/raft/set-aside/backup") {
-  begin([&](const Cluster& patient) {
-    return patient.without_timeout().send(url_, "POST", path_ + "?replica=" + replica);
+  Watch watch(cluster.renewed(), [&](const Cluster& hosts) {
+    if (!hosts.page(url_, "/raft/options").is_null()) watch.renew();  // the host has no numbers for this copy
+    return Works();
   });
+  begin({url_}, "?replica=" + replica, watch);
 }
 
-void Download::begin(const std::function<Answer(const Cluster&)>& request) {
+void Download::begin(const Node& node, const std::string& query, Watch& watch) {
+  const auto goes_on = [&watch] { return is_interrupted == 0 && watch.is_advancing(); };
   const Cluster patient = cluster_.renewed();
-  Answer answer = request(patient);
+  Answer answer = patient.send_while(goes_on, node, path_ + query);
   while (error_word_in(answer) == "overloaded" && patient.pause()) {
     check_interruption();
-    answer = request(patient);
+    answer = patient.send_while(goes_on, node, path_ + query);
   }
   json::Value begun;
   try {
@@ -73,7 +65,6 @@ std::string Download::next_piece() {
     check_interruption();
     Answer answer = patient.send(url_, "POST", fmt::format("{}/piece{}&offset={}", path_, query_, offset_));
     if (answer.status == 200 && !answer.body.empty()) {
-      show_progress(offset_, offset_ + answer.body.size(), size_);
       offset_ += answer.body.size();
       return std::move(answer.body);
     }

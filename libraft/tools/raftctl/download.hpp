@@ -5,7 +5,6 @@
 #include "hosts.hpp"
 
 #include <cstdint>
-#include <functional>
 #include <string>
 
 namespace raftctl {
@@ -15,13 +14,13 @@ struct Unavailable : Failure {
   using Failure::Failure;
 };
 
-/// Keeps one connection to the node, which so notices if this process dies. Each request has the whole timeout, because
-/// the size of a backup has no bound. The functions throw Failure.
+/// Keeps one connection to the node, which so notices if this process dies. The timeout begins anew with each
+/// progress, because the size of a backup has no bound. The functions throw Failure.
 class Download {
  public:
   /// Lets the node make a backup. A local one needs no quorum.
   Download(const Cluster& cluster, const Node& node, bool is_local);
-  /// Lets a host make a backup of a replica that it has set aside. That may take long, so it has no timeout.
+  /// Lets a host make a backup of a replica that it has set aside. It waits for as long as the host answers.
   Download(const Cluster& cluster, const HostView& host, const std::string& replica);
   /// Lets the node free the backup.
   ~Download();
@@ -30,7 +29,7 @@ class Download {
 
   [[nodiscard]] std::uint64_t size() const { return size_; }
   [[nodiscard]] bool is_complete() const { return offset_ >= size_; }
-  /// Returns the next bytes, and shows the progress.
+  [[nodiscard]] Work work() const { return {"backup", "Backup", "bytes", offset_, size_}; }
   [[nodiscard]] std::string next_piece();
 
   /// From now on, the first stop signal lets next_piece() throw, so that the caller can clean up. A second one ends the
@@ -39,7 +38,7 @@ class Download {
 
  private:
   /// Repeats the request while the node has no room for another backup.
-  void begin(const std::function<Answer(const Cluster&)>& request);
+  void begin(const Node& node, const std::string& query, Watch& watch);
 
   const Cluster cluster_;
   const std::string url_;

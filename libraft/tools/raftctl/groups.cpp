@@ -4,7 +4,6 @@
 #include "hosts.hpp"
 #include "output.hpp"
 #include "placement/map/room.hpp"
-#include "table.hpp"
 
 #include <fmt/format.h>
 
@@ -40,14 +39,10 @@ void write_host(json::Writer& out, const HostView& host) {
          {"groups", "asleep", "withoutLeader", "unhealthy", "stalledLogs", "setAside", "setAsideBytes"}) {
       out.member(name, number_in(host.summary, name));
     }
-    if (host.is_contradicted()) out.member("contradicted", true);
-    if (host.summary.find("rival") != nullptr) out.member("rival", text_in(host.summary, "rival"));
-    out.member("leads", groups_led_by(host)).key("unhealthyGroups").begin_array();
-    for (const json::Value& each : list_in(host.summary, "unhealthyGroups")) {
-      out.begin_object().member("group", number_in(each, "group"));
-      out.member("problem", text_in(each, "problem")).end_object();
-    }
-    out.end_array();
+    copy_members(out, host.summary,
+                 {"contradicted", "rival", "release", "clusterVersion", "stateMachineVersion", "newestClusterVersion",
+                  "newestStateMachineVersion", "holdsVersions", "dataBytes", "freeBytes", "unhealthyGroups"});
+    out.member("leads", groups_led_by(host));
   }
   out.end_object();
 }
@@ -55,21 +50,27 @@ void write_host(json::Writer& out, const HostView& host) {
 }  // namespace
 
 Report show_groups(const Cluster& cluster, const Arguments& given) {
-  std::vector<std::array<std::string, 7>> rows{{"HOST", "GROUPS", "LEADS", "ASLEEP", "NO LEADER", "UNHEALTHY", "URL"}};
-  const Hosts hosts = find_hosts(cluster, look_at_hosts(cluster, cluster.urls(), given.limit), given.limit);
+  std::vector<std::array<std::string, 11>> rows{
+      {"HOST", "GROUPS", "LEADS", "ASLEEP", "NO LEADER", "UNHEALTHY", "URL", "VERSION", "RELEASE", "DATA", "FREE"}};
+  const Hosts hosts = find_hosts(cluster, given.limit);
+  const Works works = works_of_hosts(cluster, hosts.present);
   json::Writer out;
   out.begin_object().key("hosts").begin_array();
   for (const HostView& host : hosts.present) {
     const auto cell = [&host](std::uint64_t number) { return host.answers() ? std::to_string(number) : "?"; };
     const auto field = [&](const char* name) { return cell(number_in(host.summary, name)); };
+    const auto [release, data, room] = release_and_sizes(host.summary);
+    const std::string in_force = version_text(host.summary, false);
+    const std::string newest = version_text(host.summary, true);
     rows.push_back({host.id, field("groups"), cell(groups_led_by(host)), field("asleep"), field("withoutLeader"),
-                    field("unhealthy"), host.url});
+                    field("unhealthy"), host.url,
+                    in_force == newest ? newest : fmt::format("{} of {}", in_force, newest), release, data, room});
     write_host(out, host);
   }
   out.end_array().key("rivalHosts").begin_array();
   for (const HostView& host : hosts.strangers) write_host(out, host);
   write_unknown(out.end_array(), hosts);
-  const std::string remarks = remarks_on_set_aside(hosts) + remarks_on_unknown(hosts);
+  const std::string remarks = report_works(works, out) + remarks_on_set_aside(hosts) + remarks_on_unknown(hosts);
   const std::string problems = remarks_on_strangers(hosts) + problems_of_hosts(cluster, hosts.present, given.limit);
   return {table(rows) + "\n" +
               (problems.empty() ? "All groups are healthy.\n" + remarks_on_few_voters(cluster, hosts) : problems) +

@@ -1,5 +1,7 @@
 #include "host_problems.hpp"
 
+#include "explain.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -11,6 +13,13 @@
 
 namespace raftctl {
 namespace {
+
+/// remarks_on_strangers() has some of them, and the lines about the groups have most others.
+bool is_of_whole_host(const json::Value& problem, const HostView& host) {
+  const std::string kind = text_in(problem, "kind");
+  if (text_in(problem, "member") != host.id || kind == "stranger" || kind == "contradicted") return false;
+  return kind == "lacks_groups" || (problem.find("groups") == nullptr && text_in(problem, "severity") == "critical");
+}
 
 class Problems {
  public:
@@ -38,12 +47,8 @@ class Problems {
     for (const auto& [id, groups] : first.memberships) missing_[id].insert(groups.begin(), groups.end());
     std::string of_hosts = lags_since(first);
     for (const HostView& host : hosts_) {
-      if (number_in(host.summary, "stalledLogs") != 0) {
-        of_hosts += fmt::format("The log of host {} hangs. Check its disk.\n", host.id);
-      }
-      if (is_set_in(host.summary, "lacksGroups")) {
-        of_hosts +=
-            fmt::format("Host {} lacks its groups. It is starting, has yet to be added, or was removed.\n", host.id);
+      for (const json::Value& problem : list_in(host.summary, "problems")) {
+        if (is_of_whole_host(problem, host)) of_hosts += line_of_problem(problem, true);
       }
       if (host.answers()) continue;
       const std::size_t groups = missing_[host.id].size();

@@ -209,10 +209,32 @@ Hosts find_hosts(const Cluster& cluster, const std::vector<HostView>& endpoints,
   return search.result();
 }
 
-std::vector<HostView> hosts_for_all_groups(const Cluster& cluster) {
+Hosts find_hosts(const Cluster& cluster, std::uint64_t limit) {
+  return find_hosts(cluster, look_at_hosts(cluster, cluster.urls(), limit), limit);
+}
+
+std::vector<HostView> endpoints_of_all_groups(const Cluster& cluster) {
   if (cluster.group()) return {};
-  const std::vector<HostView> endpoints = look_at_hosts(cluster, cluster.urls(), 0);
-  if (std::none_of(endpoints.begin(), endpoints.end(), [](const HostView& host) { return host.answers(); })) return {};
+  std::vector<HostView> endpoints = look_at_hosts(cluster, cluster.urls(), 0);
+  if (std::ranges::none_of(endpoints, &HostView::answers)) endpoints.clear();
+  return endpoints;
+}
+
+Works works_of_hosts(const Cluster& cluster, const std::vector<HostView>& hosts) {
+  std::vector<std::future<json::Value>> pages;
+  for (const HostView& host : hosts) {
+    if (host.answers())
+      pages.push_back(std::async(std::launch::async, &Cluster::page, &cluster, host.url, "/raft/overview"));
+  }
+  Works works;
+  for (std::future<json::Value>& page : pages) add_works(works, page.get());
+  std::erase_if(works, std::mem_fn(&Work::is_routine));
+  return works;
+}
+
+std::vector<HostView> hosts_for_all_groups(const Cluster& cluster) {
+  const std::vector<HostView> endpoints = endpoints_of_all_groups(cluster);
+  if (endpoints.empty()) return {};
   Hosts hosts = find_hosts(cluster, endpoints, 0);
   write_text(stderr, remarks_on_strangers(hosts));
   return std::move(hosts.present);
@@ -232,8 +254,7 @@ std::vector<std::string> host_ids(const Cluster& cluster) {
 std::vector<std::string> urls_of_hosts(const Cluster& cluster) {
   std::vector<std::string> urls;
   const std::vector<HostView> endpoints = look_at_hosts(cluster, cluster.urls(), 0);
-  if (std::none_of(endpoints.begin(), endpoints.end(), [](const HostView& host) { return host.answers(); }))
-    return urls;
+  if (std::ranges::none_of(endpoints, &HostView::answers)) return urls;
   const Hosts hosts = find_hosts(cluster, endpoints, 0);
   for (const HostView& host : hosts.present) {
     if (host.answers() && !host.is_contradicted()) urls.push_back(host.url);
@@ -318,11 +339,6 @@ void list_replicas(const Cluster& cluster, const HostView& host, const std::func
   }
 }
 
-json::Value placement_of(const Cluster& cluster, const std::string& url) {
-  const Answer answer = cluster.renewed().send(url, "GET", "/raft/placement");
-  return answer.status == 200 ? content_of(answer, url) : json::Value();
-}
-
 std::vector<libraft::GroupId> groups_in(const json::Value& placement, std::string_view name) {
   return libraft::placement::parse_group_list(text_in(placement, name)).value_or(std::vector<libraft::GroupId>());
 }
@@ -330,8 +346,8 @@ std::vector<libraft::GroupId> groups_in(const json::Value& placement, std::strin
 std::vector<libraft::GroupId> typed_groups(const std::string& typed) {
   auto groups = libraft::placement::parse_group_list(libraft::http::unwrapped(typed));
   if (groups && !groups->empty()) return *std::move(groups);
-  throw Failure(kUsage, fmt::format("The groups {} {}.", libraft::http::in_quotes(typed),
-                                    libraft::placement::rule_broken_by(typed)));
+  throw Failure(kUsage,
+                fmt::format("The groups {} {}.", libraft::http::in_quotes(typed), libraft::placement::kGroupListRule));
 }
 
 bool means_all(const std::string& typed) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cluster.hpp"
+#include "progress.hpp"
 
 #include <libraft/types.hpp>
 
@@ -46,6 +47,12 @@ struct Hosts {
 /// Follows the members of the groups from the `endpoints` on, of which one must answer. Throws NeedsHosts or Failure
 /// otherwise. If the endpoints include strangers, the cluster is that of most of them.
 [[nodiscard]] Hosts find_hosts(const Cluster& cluster, const std::vector<HostView>& endpoints, std::uint64_t limit);
+/// The same, from the endpoints of the cluster on.
+[[nodiscard]] Hosts find_hosts(const Cluster& cluster, std::uint64_t limit = 0);
+/// Returns the views of the endpoints if one of them is a host and no group is named, and otherwise nothing.
+[[nodiscard]] std::vector<HostView> endpoints_of_all_groups(const Cluster& cluster);
+/// Returns the work of those hosts that answer.
+[[nodiscard]] Works works_of_hosts(const Cluster& cluster, const std::vector<HostView>& hosts);
 /// Returns the hosts if the endpoints are hosts and no group is named, and otherwise nothing. Throws as find_hosts().
 [[nodiscard]] std::vector<HostView> hosts_for_all_groups(const Cluster& cluster);
 /// Returns the ids of the hosts that the endpoints know, silent ones too. It asks no other host.
@@ -67,7 +74,9 @@ void write_unknown(json::Writer& out, const Hosts& hosts);
 /// Calls `take` for each element of /raft/replicas.
 void list_replicas(const Cluster& cluster, const HostView& host, const std::function<void(const json::Value&)>& take);
 /// Returns the page /raft/placement of a host. It is null if the host does not answer.
-[[nodiscard]] json::Value placement_of(const Cluster& cluster, const std::string& url);
+[[nodiscard]] inline json::Value placement_of(const Cluster& cluster, const std::string& url) {
+  return cluster.page(url, "/raft/placement");
+}
 /// Returns the groups in a field of that page.
 [[nodiscard]] std::vector<libraft::GroupId> groups_in(const json::Value& placement, std::string_view name);
 /// Returns the groups of a list that the user has typed. Throws Failure if it is wrong or empty.

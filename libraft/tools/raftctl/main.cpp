@@ -1,24 +1,12 @@
-// raftctl: shows and changes any cluster whose nodes serve libraft::AdminPages.
+// raftctl: shows and changes any cluster whose nodes serve libraft::AdminPages. This file declares the commands.
 //
-//     commands  what each command does
-//     changes   the commands add, replace, remove and cancel
-//     attributes the command set-member
-//     options   the commands options and set-options
-//     backup    the commands backup, save-set-aside and verify-backup, with backup_source and download
-//     wait      the command wait
-//     verify    the command verify, with verify_groups for hosts
-//     groups    the command groups
-//     placement the commands that add hosts, and create, move and restore groups
-//     recover   the command recover
-//     set_aside the commands set-aside and discard-set-aside
-//     hosts     asks hosts of many groups
-//     output    prints text and JSON
-//     survey    checks the cluster and the id of each node
-//     cluster   finds the leader and sends requests
+// They stand on cluster (requests, and the way to the leader), survey and hosts (who is who), progress (long work) and
+// output (text and JSON).
 #include "command_line.hpp"
 #include "commands.hpp"
 #include "hosts.hpp"
 #include "output.hpp"
+#include "progress.hpp"
 #include "survey.hpp"
 
 #include <libraft/http/settings.hpp>
@@ -27,7 +15,6 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
@@ -37,16 +24,13 @@
 #include <string>
 #include <string_view>
 #include <thread>
+#include <utility>
 #include <vector>
 
+namespace raftctl {
 namespace {
 
 using libraft::tools::CommandLine;
-using raftctl::Arguments;
-using raftctl::Cluster;
-using raftctl::Failure;
-using raftctl::Report;
-using raftctl::write_text;
 
 constexpr std::chrono::seconds kWatchInterval{1};
 constexpr std::chrono::duration<double> kCompletionTimeout{1};
@@ -57,58 +41,33 @@ constexpr char kReplacesAnyFile[] = "replace the file even if it has data that t
 struct Settings {
   std::string endpoints = "localhost:9080,localhost:9081,localhost:9082,localhost:9083";
   std::string output = "table";
+  bool has_json_flag = false;
   double timeout_s = 30;
   libraft::TlsFiles tls;
   std::optional<std::uint64_t> group;
   Arguments arguments;
   std::FILE* report_stream = stdout;
 
+  [[nodiscard]] bool is_json() const { return has_json_flag || output == "json"; }
   [[nodiscard]] Cluster cluster() const { return {endpoints, std::chrono::duration<double>(timeout_s), tls, group}; }
 };
 
 using Action = Report (*)(const Cluster&, const Arguments&);
 
-const std::map<std::string, Action> kActions{
-    {"status", raftctl::show_status},
-    {"members", raftctl::show_members},
-    {"add", raftctl::add},
-    {"remove", raftctl::remove},
-    {"replace", raftctl::replace},
-    {"transfer", raftctl::transfer},
-    {"explain", raftctl::explain},
-    {"snapshot", raftctl::take_snapshots},
-    {"backup", raftctl::back_up},
-    {"verify-backup", raftctl::check_backup},
-    {"wait", raftctl::wait_until_safe},
-    {"verify", raftctl::verify},
-    {"groups", raftctl::show_groups},
-    {"cancel", raftctl::cancel},
-    {"forget-clients", raftctl::forget_clients},
-    {"accept-loss", raftctl::accept_loss},
-    {"set-member", raftctl::set_member},
-    {"options", raftctl::show_options},
-    {"set-options", raftctl::set_options},
-};
+/// Declares commands, and keeps what each does.
+struct Commands {
+  struct Command {
+    Action action;
+    bool is_of_placement;  ///< it concerns the whole cluster of hosts, so it takes no --group
+  };
 
-/// These concern the whole cluster of hosts, so they take no --group.
-const std::map<std::string, Action> kPlacementActions{
-    {"placement", raftctl::show_placement},
-    {"create-groups", raftctl::create_groups},
-    {"delete-groups", raftctl::delete_groups},
-    {"move", raftctl::move_replica},
-    {"add-host", raftctl::add_host},
-    {"remove-host", raftctl::remove_host},
-    {"rebalance", raftctl::rebalance},
-    {"set-replicas", raftctl::set_replicas},
-    {"cancel-moves", raftctl::cancel_moves},
-    {"begin-maintenance", raftctl::begin_maintenance},
-    {"end-maintenance", raftctl::end_maintenance},
-    {"restore", raftctl::restore},
-    {"recover", raftctl::recover},
-    {"give-way", raftctl::give_way},
-    {"set-aside", raftctl::show_set_aside},
-    {"save-set-aside", raftctl::save_set_aside},
-    {"discard-set-aside", raftctl::discard_set_aside},
+  CommandLine operator()(const char* name, Action action, const std::string& help, bool is_of_placement = false) {
+    all.emplace(name, Command{action, is_of_placement});
+    return line.command(name, help);
+  }
+
+  CommandLine& line;
+  std::map<std::string, Command> all = {};
 };
 
 /// What to do if a command for a single group meets hosts, or one for hosts meets a single group.
@@ -123,57 +82,67 @@ const std::map<std::string, std::string> kCounterparts{
     {"give-way", "The program of a node lets it leave a single group, as in 'kvserver --give-way'."},
 };
 
-void declare_placement(CommandLine& line, Arguments& given) {
-  (void)line.command("placement", "Show the hosts and the groups that the placement knows, and its moves");
-  CommandLine create = line.command("create-groups", "Create groups on the hosts with the fewest replicas");
+void declare_placement(Commands& commands, Arguments& given) {
+  const auto command = [&commands](const char* name, Action action, const char* help) {
+    return commands(name, action, help, true);
+  };
+  command("placement", show_placement, "Show the hosts and the groups that the placement knows, and its moves");
+  CommandLine create = command("create-groups", create_groups, "Create groups on the hosts with the fewest replicas");
   create.argument("groups", given.groups, "a list such as 1-64,70");
-  CommandLine erase = line.command("delete-groups", "Delete groups and their data for good");
+  CommandLine erase = command("delete-groups", delete_groups, "Delete groups and their data for good");
   erase.argument("groups", given.groups, "a list such as 1-64,70");
-  CommandLine move = line.command("move", "Move a replica of a group to another host");
+  CommandLine move = command("move", move_replica, "Move a replica of a group to another host");
   move.argument("group", given.groups, "the group");
   move.argument("from", given.node, "a host that has a replica");
   move.argument("to", given.new_node, "a host that has none");
-  CommandLine add = line.command("add-host", "Add a host, or tell the cluster the new URL of one");
-  add.argument("host", given.new_node, "the id of the host");
-  add.argument("url", given.url, "the URL of its admin endpoints, such as http://10.0.0.4:9080");
-  line.command("remove-host", "Move all replicas off a host, and remove it for good")
-      .argument("host", given.node, "the id of the host");
-  (void)line.command("rebalance", "Spread the replicas and the leaders evenly over the hosts");
-  CommandLine resize = line.command("set-replicas", "Change the number of voters of groups");
+  CommandLine adding = command("add-host", add_host, "Add a host, or tell the cluster the new URL of one");
+  adding.argument("host", given.new_node, "the id of the host");
+  adding.argument("url", given.url, "the URL of its admin endpoints, such as http://10.0.0.4:9080");
+  CommandLine drain = command("remove-host", remove_host, "Move all replicas off a host, and remove it for good");
+  drain.argument("host", given.node, "the id of the host");
+  CommandLine spread = command("rebalance", rebalance, "Spread the replicas and the leaders evenly over the hosts");
+  CommandLine resize = command("set-replicas", set_replicas, "Change the number of voters of groups");
   resize.argument("groups", given.groups, "a list such as 1-64,70, or 'all'");
   resize.whole_number("count", given.replicas, "the voters of each group", 1);
   resize.require("count");
   resize.refuse("--replicas", "'set-replicas' takes the count as an argument, as in 'raftctl set-replicas 1-3 5'.");
-  (void)line.command("cancel-moves", "End the rebalance and all removals of hosts, and take their moves back");
-  line.command("begin-maintenance", "Keep leaders and new replicas away from a host, and never replace it")
+  command("cancel-moves", cancel_moves, "End the rebalance and all removals of hosts, and take their moves back");
+  command("begin-maintenance", begin_maintenance,
+          "Keep leaders and new replicas away from a host, and never replace it")
       .argument("host", given.node, "the id of the host");
-  line.command("end-maintenance", "Let a host lead again").argument("host", given.node, "the id of the host");
-  CommandLine restore = line.command("restore", "Restore the groups of a backup in a cluster of hosts");
-  restore.argument("file", given.file, "the backup, on the machine of the first endpoint");
-  restore.text("--groups", given.chosen_groups,
-               "restore only these groups, also if they have no quorum or were deleted");
-  restore.flag("--replace", given.replaces_groups,
-               "take these groups back even if they run; later writes are set aside");
-  restore.refuse("--group", "'restore' takes no --group. To restore only some groups, name them with --groups.");
-  for (CommandLine* const command : {&create, &restore}) {
-    command->whole_number("--replicas", given.replicas, "the voters of each group (default: 3)", 1);
+  command("end-maintenance", end_maintenance, "Let a host lead again")
+      .argument("host", given.node, "the id of the host");
+  CommandLine restoring = command("restore", restore, "Restore the groups of a backup in a cluster of hosts");
+  restoring.argument("file", given.file, "the backup, on the machine of the first endpoint");
+  restoring.text("--groups", given.chosen_groups,
+                 "restore only these groups, also if they have no quorum or were deleted");
+  restoring.flag("--replace", given.replaces_groups,
+                 "take these groups back even if they run; later writes are set aside");
+  restoring.refuse("--group", "'restore' takes no --group. To restore only some groups, name them with --groups.");
+  for (CommandLine* const each : {&create, &restoring}) {
+    each->whole_number("--replicas", given.replicas, "the voters of each group (default: 3)", 1);
   }
-  CommandLine recover =
-      line.command("recover", "Recover groups that have lost their majority for good; this can lose writes");
-  recover.argument("groups", given.groups, "a list such as 1-64,70, or 'all'; groups with a quorum stay as they are");
-  recover.flag("--dry-run", given.is_dry_run, "only show the plan");
-  for (CommandLine* const command : {&create, &erase, &move, &resize, &recover}) {
+  CommandLine recovering =
+      command("recover", recover, "Recover groups that have lost their majority for good; this can lose writes");
+  recovering.argument("groups", given.groups,
+                      "a list such as 1-64,70, or 'all'; groups with a quorum stay as they are");
+  for (CommandLine* const each : {&drain, &spread, &restoring, &recovering}) {
+    each->flag("--dry-run", given.is_dry_run, "only show the plan, and change nothing");
+  }
+  for (CommandLine* const each : {&create, &erase, &move, &resize, &recovering}) {
     for (const char* const name : {"--group", "--groups"}) {
-      command->refuse(name, fmt::format("This command takes no {}. Name the groups in its first argument.", name));
+      each->refuse(name, fmt::format("This command takes no {}. Name the groups in its first argument.", name));
     }
   }
-  CommandLine give_way = line.command("give-way", "Let hosts set their data aside, and join the cluster of a stranger");
-  give_way.argument("hosts", given.node,
-                    "their ids, separated by commas, or 'all' that share the cluster of the endpoints");
-  give_way.text("--to", given.placement, "the placement of the other cluster (default: that of the stranger)");
-  (void)line.command("set-aside", "List the replicas that the hosts have set aside");
-  CommandLine save = line.command("save-set-aside", "Save replicas that are set aside as backups, and verify them");
-  CommandLine discard = line.command("discard-set-aside", "Delete replicas that are set aside, for good");
+  CommandLine leaving =
+      command("give-way", give_way, "Let hosts set their data aside, and join the cluster of a stranger");
+  leaving.argument("hosts", given.node,
+                   "their ids, separated by commas, or 'all' that share the cluster of the endpoints");
+  leaving.text("--to", given.placement, "the placement of the other cluster (default: that of the stranger)");
+  command("set-aside", show_set_aside, "List the replicas that the hosts have set aside");
+  CommandLine save =
+      command("save-set-aside", save_set_aside, "Save replicas that are set aside as backups, and verify them");
+  CommandLine discard = command("discard-set-aside", discard_set_aside, "Delete replicas that are set aside, for good");
   save.argument("host", given.node, "the id of the host, or 'all'");
   save.argument("replica", given.set_aside, "its id, or 'all' that may have writes which the cluster lacks");
   save.argument("file", given.file,
@@ -182,27 +151,28 @@ void declare_placement(CommandLine& line, Arguments& given) {
   discard.argument("host", given.node, "the id of the host");
   discard.argument("replicas", given.set_aside, "their ids, separated by commas, or 'all'");
   discard.flag("--force", given.is_forced, "also delete a replica that may be the last copy of its group");
-  for (CommandLine* const command : {&erase, &resize, &restore, &recover, &give_way, &discard}) {
-    command->flag("-y,--yes", given.is_confirmed, "do not ask at a terminal");
+  for (CommandLine* const each : {&erase, &resize, &restoring, &recovering, &leaving, &discard}) {
+    each->flag("-y,--yes", given.is_confirmed, "do not ask at a terminal");
   }
 }
 
-void declare_tuning(CommandLine& line, Arguments& given) {
-  CommandLine member = line.command("set-member", "Change the priority or the metadata of a member");
+void declare_tuning(Commands& command, Arguments& given) {
+  CommandLine member = command("set-member", set_member, "Change the priority or the metadata of a member");
   member.argument("node", given.node, "the member");
   member.whole_number("--priority", given.priority,
                       "the healthy voter with the highest one leads; 0 avoids leadership");
   member.text("--metadata", given.metadata, "any text, such as a zone", CommandLine::Empty::allowed);
-  line.command("options", "Show the options that can change without a restart")
+  command("options", show_options, "Show the options that can change without a restart")
       .text("node", given.node, "the node (default: all members)");
-  CommandLine options = line.command("set-options", "Change options of running nodes, until they restart");
+  CommandLine options = command("set-options", set_options, "Change options of running nodes, until they restart");
   options.text("node", given.node, "the node (default: all members)");
-  for (std::size_t i = 0; i < raftctl::kLiveOptions.size(); ++i) {
-    options.whole_number(raftctl::kLiveOptions[i].flag, given.options[i], raftctl::kLiveOptions[i].help);
+  for (std::size_t i = 0; i < kLiveOptions.size(); ++i) {
+    options.whole_number(kLiveOptions[i].flag, given.options[i], kLiveOptions[i].help);
   }
 }
 
-void declare(CommandLine& line, Settings& settings) {
+void declare(Commands& command, Settings& settings) {
+  CommandLine& line = command.line;
   line.text(
       "--endpoints", settings.endpoints,
       "URLs of one or more nodes, separated by commas (default: the variable RAFTCTL_ENDPOINTS, or the ports 9080 "
@@ -214,148 +184,127 @@ void declare(CommandLine& line, Settings& settings) {
   line.file("--key", settings.tls.key, "the private key of the certificate (default: the variable RAFTCTL_KEY)");
   line.whole_number("--group", settings.group, "on hosts of many groups, the group to show or change", 1);
   line.choice("-o,--output", settings.output, {"table", "json"}, "print text for people, or JSON (default: table)");
-  line.refuse("--json", "There is no option --json. Use -o json.");
-  line.duration("--timeout", settings.timeout_s, "give up after this time, such as 10, 10s or 2m (default: 30 seconds)",
-                0.1);
+  line.flag("--json", settings.has_json_flag, "the same as -o json");
+  for (const char* const name : {"--output", "--json"}) line.take_at_once(name);  // a mistake must give JSON too
+  line.duration("--timeout", settings.timeout_s,
+                "give up after this time without progress, such as 10s or 2m (default: 30s)", 0.1);
 
   Arguments& given = settings.arguments;
-  CommandLine status = line.command("status", "Show all nodes, and how many of them may fail");
+  CommandLine status = command("status", show_status, "Show all nodes, and how many of them may fail");
   status.flag("-w,--watch", given.is_watching, "repeat this every second until Ctrl-C");
-  (void)line.command("members", "List the members");
+  command("members", show_members, "List the members");
 
-  CommandLine add = line.command("add", "Add a node, or tell the cluster the new URL of a member");
-  CommandLine replace = line.command("replace", "Add a node and remove another one in one change");
-  replace.argument("node", given.node, "the member to remove");
-  for (CommandLine* const command : {&add, &replace}) {
-    command->argument("new-node", given.new_node, "the name of the new node");
-    command->argument("url", given.url, "the URL of the new node, such as http://10.0.0.4:9080");
-    command->choice("--role", given.role, {"voter", "learner"}, "what the node becomes (default: voter)");
-    command->flag("--no-wait", given.waits_not, "do not wait until the new node has all data");
+  CommandLine adding = command("add", add, "Add a node, or tell the cluster the new URL of a member");
+  CommandLine replacing = command("replace", replace, "Add a node and remove another one in one change");
+  replacing.argument("node", given.node, "the member to remove");
+  for (CommandLine* const each : {&adding, &replacing}) {
+    each->argument("new-node", given.new_node, "the name of the new node");
+    each->argument("url", given.url, "the URL of the new node, such as http://10.0.0.4:9080");
+    each->choice("--role", given.role, {"voter", "learner"}, "what the node becomes (default: voter)");
+    each->flag("--no-wait", given.waits_not, "do not wait until the new node has all data");
   }
-  CommandLine remove = line.command("remove", "Remove a member");
-  remove.argument("node", given.node, "the member to remove");
-  (void)line.command("cancel", "Cancel the change of members that is in progress, and keep all voters");
-  line.command("transfer", "Make another node the leader")
+  CommandLine removing = command("remove", remove, "Remove a member");
+  removing.argument("node", given.node, "the member to remove");
+  command("cancel", cancel, "Cancel the change of members that is in progress, and keep all voters");
+  command("transfer", transfer, "Make another node the leader")
       .text("node", given.node, "the new leader (default: the old leader chooses)");
-  declare_tuning(line, given);
-  line.command("explain", "Say in words whether the cluster works, and if not, why")
+  declare_tuning(command, given);
+  command("explain", explain, "Say in words whether the cluster works, and if not, why")
       .whole_number("--entry", given.entry, "also say whether the log entry N is committed", 1);
-  line.command("snapshot", "Let nodes save a snapshot now, and shorten their logs")
+  command("debug", debug, "Collect the status, problems, options and metrics of all members, without data")
+      .argument("file", given.file, "the JSON file to write, or - for the standard output");
+  command("snapshot", take_snapshots, "Let nodes save a snapshot now, and shorten their logs")
       .text("node", given.node, "the node (default: all members)");
-  CommandLine backup = line.command("backup", "Save all data of the running cluster in a file, and verify it");
+  CommandLine backup = command("backup", back_up, "Save all data of the running cluster in a file, and verify it");
   backup.argument("file", given.file, "the file or the pipe to write, or - for the standard output");
   backup.text("node", given.node, "the node that makes the backup (default: the leader)");
   backup.flag("--local", given.is_local, "save what one node has applied, even without a quorum");
   backup.flag("--force", given.is_forced, kReplacesAnyFile);
-  line.command("verify-backup", "Compare a backup with its checksums; needs no cluster")
+  command("verify-backup", check_backup, "Compare a backup with its checksums; needs no cluster")
       .argument("file", given.file, "the file or the pipe to read, or - for the standard input");
-  (void)line.command("wait", "Wait until all members have caught up, so that it is safe to stop one");
-  (void)line.command("verify", "Compare the replicas of all members now");
-  CommandLine forget = line.command("forget-clients", "Forget expired clients; their old requests can then run again");
-  for (CommandLine* const command : {&remove, &forget}) {
-    command->flag("-y,--yes", given.is_confirmed, "do not ask at a terminal");
+  command("wait", wait_until_safe, "Wait until all members have caught up, so that it is safe to stop one");
+  command("verify", verify, "Compare the replicas of all members now");
+  CommandLine forget =
+      command("forget-clients", forget_clients, "Forget expired clients; their old requests can then run again");
+  for (CommandLine* const each : {&removing, &forget}) {
+    each->flag("-y,--yes", given.is_confirmed, "do not ask at a terminal");
   }
-  line.command("accept-loss", "Stop waiting for voters that are down after a torn write; this can lose writes")
+  command("accept-loss", accept_loss, "Stop waiting for voters that are down after a torn write; this can lose writes")
       .flag("-y,--yes", given.is_confirmed, "do not ask at a terminal");
-  line.command("groups", "Show hosts of many groups, and their unhealthy groups")
+  command("groups", show_groups, "Show hosts of many groups, and their unhealthy groups")
       .whole_number("--limit", given.limit, "list at most N unhealthy groups of each host (default: 20)");
-  declare_placement(line, given);
+  declare_placement(command, given);
 }
 
 /// Returns the nodes or the hosts that an argument with this name can stand for.
 std::vector<std::string> ids_for(const std::string& argument, const Settings& settings) {
   if (argument == "node") {
     try {
-      return raftctl::member_names(settings.cluster());
-    } catch (const raftctl::NeedsGroup&) {
-      return raftctl::host_ids(settings.cluster());
+      return member_names(settings.cluster());
+    } catch (const NeedsGroup&) {
+      return host_ids(settings.cluster());
     }
   }
   const bool is_host = argument == "host" || argument == "hosts" || argument == "from" || argument == "to";
-  return is_host ? raftctl::host_ids(settings.cluster()) : std::vector<std::string>();
+  return is_host ? host_ids(settings.cluster()) : std::vector<std::string>();
 }
 
 /// Prints what a shell can offer for the last word. Returns the exit status.
-int complete(const CommandLine& line, Settings settings, const std::vector<std::string>& words) {
-  const auto take = [&words](const char* name, std::string& value) {
-    const auto option = std::find(words.begin(), words.end(), name);
-    if (words.end() - option > 1) value = option[1];
-  };
-  take("--endpoints", settings.endpoints);
-  take("--cacert", settings.tls.ca);
-  take("--cert", settings.tls.certificate);
-  take("--key", settings.tls.key);
-  settings.timeout_s = kCompletionTimeout.count();
+int complete(CommandLine& line, Settings& settings, std::vector<std::string> words) {
   bool is_file = false;
   const auto values_of = [&](const std::string& what) {
+    settings.timeout_s = kCompletionTimeout.count();
     is_file = what == "file" || what == "FILE";
     return ids_for(what, settings);
   };
-  for (const std::string& offer : line.completions(words, values_of)) fmt::print("{}\n", offer);
-  return is_file ? kCompleteFiles : raftctl::kDone;
-}
-
-/// Finds -o json before the parser does, so that a mistake in the other options gives JSON too.
-bool asks_for_json(const std::vector<std::string>& words) {
-  std::string before;
-  for (const std::string& given : words) {
-    const std::string word = libraft::http::in_lower_case(given);
-    if (word == "-ojson" || word == "--output=json") return true;
-    if (word == "json" && (before == "-o" || before == "--output")) return true;
-    before = word;
-  }
-  return false;
+  for (const std::string& offer : line.completions(std::move(words), values_of)) fmt::print("{}\n", offer);
+  return is_file ? kCompleteFiles : kDone;
 }
 
 /// Returns the exit code. A lost report leaves a script without the outcome.
 int print_report(const Report& report, const Settings& settings) {
-  const std::string output = settings.output == "json" ? raftctl::printable_json(report.json) + "\n" : report.text;
+  const std::string output = settings.is_json() ? printable_json(report.json) + "\n" : report.text;
   if (write_text(settings.report_stream, output)) return report.exit_code;
   write_text(stderr, "raftctl: The output cannot be written.\n");
-  return report.exit_code == raftctl::kDone ? raftctl::kUnknown : report.exit_code;
+  return report.exit_code == kDone ? kUnknown : report.exit_code;
 }
 
 Report report_of(const Failure& failure) {
-  return {std::string(failure.what()) + "\n", raftctl::failure_json(failure.exit_code, failure.what()),
-          failure.exit_code};
+  return {std::string(failure.what()) + "\n", failure_json(failure.exit_code, failure.what()), failure.exit_code};
 }
 
 int print_failure(const Failure& failure, const Settings& settings) {
   write_text(stderr, fmt::format("raftctl: {}\n", failure.what()));
-  return settings.output == "json" ? print_report(report_of(failure), settings) : failure.exit_code;
+  return settings.is_json() ? print_report(report_of(failure), settings) : failure.exit_code;
 }
 
 /// Returns only if the output cannot be written.
 int watch(const Settings& settings) {
-  const bool clears = isatty(STDOUT_FILENO) != 0 && settings.output != "json";
+  const bool clears = isatty(STDOUT_FILENO) != 0 && !settings.is_json();
   while (true) {
     Report report;
     try {
-      report = raftctl::show_status(settings.cluster(), settings.arguments);
+      report = show_status(settings.cluster(), settings.arguments);
     } catch (const Failure& failure) {
-      if (failure.exit_code == raftctl::kUsage) throw;
+      if (failure.exit_code == kUsage) throw;
       report = report_of(failure);
     }
     if (clears) std::fputs("\x1b[2J\x1b[H", stdout);
-    report.exit_code = raftctl::kDone;
-    if (const int code = print_report(report, settings); code != raftctl::kDone) return code;
+    report.exit_code = kDone;
+    if (const int code = print_report(report, settings); code != kDone) return code;
     std::this_thread::sleep_for(kWatchInterval);
   }
 }
 
-void trim_hosts(Arguments& given) {
-  for (std::string* const id : {&given.node, &given.new_node}) {
-    const std::string trimmed(libraft::http::unwrapped(*id));
-    if (!trimmed.empty()) *id = trimmed;
-  }
-}
-
 /// The pages show a name with escapes, and take it in that spelling.
-void escape_names(Arguments& given) {
+void tidy_names(Arguments& given, bool are_hosts) {
+  for (std::string* const id : {&given.node, &given.new_node}) {
+    if (are_hosts && !libraft::http::unwrapped(*id).empty()) *id = std::string(libraft::http::unwrapped(*id));
+  }
   given.node = libraft::http::printable(given.node);
   for (const std::string& text : {given.new_node, given.url}) {
     if (libraft::http::printable(text) == text) continue;
-    throw Failure(raftctl::kUsage, libraft::http::in_quotes(text) + " contains a control character.");
+    throw Failure(kUsage, libraft::http::in_quotes(text) + " contains a control character.");
   }
 }
 
@@ -365,17 +314,16 @@ void read_variable(const char* name, std::string& value) {
   if (!text.empty()) value = text;
 }
 
-Report act(const std::string& command, const Settings& settings) {
+Report act(const std::string& command, Action action, const Settings& settings) {
   const auto with_counterpart = [&command](const Failure& failure) {
     const auto found = kCounterparts.find(command);
     return found == kCounterparts.end() ? failure : Failure(failure.exit_code, failure.what() + ('\n' + found->second));
   };
-  const Action action = (kPlacementActions.contains(command) ? kPlacementActions : kActions).at(command);
   try {
     return action(settings.cluster(), settings.arguments);
-  } catch (const raftctl::NeedsGroup& failure) {
+  } catch (const NeedsGroup& failure) {
     throw with_counterpart(failure);
-  } catch (const raftctl::NeedsHosts& failure) {
+  } catch (const NeedsHosts& failure) {
     throw with_counterpart(failure);
   }
 }
@@ -389,41 +337,42 @@ int run(int argc, const char* const* argv, Settings& settings) {
       "Shows and changes the cluster of any service that serves the admin endpoints of libraft.\n"
       "\n"
       "Exit status: 0 done, 1 not done, 2 wrong options, 3 perhaps done, or not complete yet.");
-  declare(line, settings);
+  Commands commands{line};
+  declare(commands, settings);
   if (argc > 1 && std::string_view(argv[1]) == "__complete") return complete(line, settings, {argv + 2, argv + argc});
   const std::vector<std::string_view> known{"RAFTCTL_ENDPOINTS", "RAFTCTL_CACERT", "RAFTCTL_CERT", "RAFTCTL_KEY"};
   for (const std::string& sentence : libraft::http::unknown_variables(known, {"RAFTCTL_"})) {
     write_text(stderr, fmt::format("Warning: {}\n", sentence));
   }
   if (const auto end = line.parse(argc, argv)) {
-    if (*end == raftctl::kDone || !asks_for_json({argv + 1, argv + argc})) return *end;
-    settings.output = "json";
-    return print_report(report_of(Failure(raftctl::kUsage, line.mistake())), settings);
+    if (*end == kDone || !settings.is_json()) return *end;
+    return print_report(report_of(Failure(kUsage, line.mistake())), settings);
   }
   const bool saves = line.chosen() == "backup" || line.chosen() == "save-set-aside";
-  if (saves && raftctl::is_standard_output(settings.arguments.file)) settings.report_stream = stderr;
-  const bool is_of_placement = kPlacementActions.contains(line.chosen());
-  if (is_of_placement) trim_hosts(settings.arguments);
-  escape_names(settings.arguments);
+  if (saves && is_standard_output(settings.arguments.file)) settings.report_stream = stderr;
+  if (settings.is_json()) show_progress_as_json();
+  const auto [action, is_of_placement] = commands.all.at(line.chosen());
+  tidy_names(settings.arguments, is_of_placement);
   if (settings.group && line.chosen() == "groups") {
-    throw Failure(raftctl::kUsage, "'groups' shows all groups. For one of them, use 'status' with --group.");
+    throw Failure(kUsage, "'groups' shows all groups. For one of them, use 'status' with --group.");
   }
   if (settings.arguments.is_watching) return watch(settings);
   if (settings.group && is_of_placement) {
-    throw Failure(raftctl::kUsage, fmt::format("'{}' takes no --group. See its --help.", line.chosen()));
+    throw Failure(kUsage, fmt::format("'{}' takes no --group. Its --help says how to name groups.", line.chosen()));
   }
-  return print_report(act(line.chosen(), settings), settings);
+  return print_report(act(line.chosen(), action, settings), settings);
 }
 
 }  // namespace
+}  // namespace raftctl
 
 int main(int argc, char** argv) {
-  Settings settings;
+  raftctl::Settings settings;
   try {
-    return run(argc, argv, settings);
-  } catch (const Failure& failure) {
-    return print_failure(failure, settings);
+    return raftctl::run(argc, argv, settings);
+  } catch (const raftctl::Failure& failure) {
+    return raftctl::print_failure(failure, settings);
   } catch (const std::exception& error) {
-    return print_failure(Failure(raftctl::kNotDone, error.what()), settings);
+    return raftctl::print_failure({raftctl::kNotDone, error.what()}, settings);
   }
 }

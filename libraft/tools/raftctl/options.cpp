@@ -1,43 +1,14 @@
 // raftctl options and set-options: the options that change without a restart, of nodes or of hosts.
 #include "commands.hpp"
-#include "hosts.hpp"
 #include "output.hpp"
 #include "survey.hpp"
-#include "table.hpp"
 
 #include <fmt/format.h>
-
-#include <algorithm>
 
 namespace raftctl {
 namespace {
 
 constexpr char kOptionsPath[] = "/raft/options";
-
-/// A node or a host.
-struct OptionOwner {
-  std::string id;
-  std::string url;
-  bool answers = false;
-};
-
-/// Returns the one that `name` names, or all.
-std::vector<OptionOwner> owners_of_options(const Cluster& cluster, const std::string& name) {
-  std::vector<OptionOwner> owners;
-  const std::vector<HostView> hosts = hosts_for_all_groups(cluster);
-  for (const HostView& host : hosts) {
-    if (name.empty() || host.is_named(name)) owners.push_back({host.id, host.url, host.answers()});
-  }
-  if (!hosts.empty() && owners.empty()) throw Failure(kNotDone, fmt::format("{} is no host of this cluster.", name));
-  if (!hosts.empty()) return owners;
-  const Survey found = checked_survey(cluster);
-  if (!name.empty()) require_member(found.contact.members, name);
-  for (const Sighting& seen : found.members) {
-    if (!name.empty() && !seen.member.is_named(name)) continue;
-    owners.push_back({seen.member.id, seen.node ? seen.node->url : seen.member.raft_url, seen.node.has_value()});
-  }
-  return owners;
-}
 
 std::string body_of_options(const Arguments& given) {
   if (given.options == Arguments().options) throw Failure(kUsage, "Give at least one option. See --help.");
@@ -56,13 +27,13 @@ Report show_options(const Cluster& cluster, const Arguments& given) {
   std::string silent;
   json::Writer out;
   out.begin_object();
-  for (const OptionOwner& owner : owners_of_options(cluster, given.node)) {
-    if (!owner.answers) {
+  for (const Process& owner : processes_of(cluster, given.node)) {
+    if (owner.status.is_null()) {
       silent += fmt::format("{} does not answer at {}.\n", owner.id, owner.url);
       out.key(owner.id).null();
       continue;
     }
-    const json::Value page = content_of(cluster.send(owner.url, "GET", kOptionsPath), owner.url);
+    const json::Value page = content_of(cluster.renewed().send(owner.url, "GET", kOptionsPath), owner.url);
     const json::Value* const values = page.find("options");
     out.key(owner.id).begin_object();
     for (const LiveOption& option : kLiveOptions) {
@@ -78,12 +49,12 @@ Report show_options(const Cluster& cluster, const Arguments& given) {
 
 Report set_options(const Cluster& cluster, const Arguments& given) {
   const std::string body = body_of_options(given);
-  const std::vector<OptionOwner> owners = owners_of_options(cluster, given.node);
+  const std::vector<Process> owners = processes_of(cluster, given.node);
   Report report{{}, R"({"ok":true})"};
   bool has_changed = false;
-  for (const OptionOwner& owner : owners) {
-    const Answer answer =
-        owner.answers ? cluster.send(owner.url, "POST", kOptionsPath, body) : Answer{0, "does not answer", false};
+  for (const Process& owner : owners) {
+    const Answer answer = owner.status.is_null() ? Answer{0, "does not answer", false}
+                                                 : cluster.renewed().send(owner.url, "POST", kOptionsPath, body);
     try {
       (void)content_of(answer, owner.url);
       report.text += fmt::format("{} has the new options until it restarts.\n", owner.id);

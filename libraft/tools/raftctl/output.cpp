@@ -7,9 +7,15 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <cstdint>
 
 namespace raftctl {
+namespace {
+
+std::atomic<bool> has_transient_line = false;
+
+}  // namespace
 
 std::string_view error_word_of(ExitCode code) {
   return code == kUsage ? "usage" : code == kUnknown ? "outcome_unknown" : "not_done";
@@ -43,8 +49,55 @@ std::string printable_json(std::string_view json) {
 }
 
 bool write_text(std::FILE* to, std::string_view lines) {
+  if (has_transient_line.exchange(false)) std::fputs("\r\x1b[K", stderr);
   const std::string shown = libraft::base::printable(lines, "\n");
   return std::fwrite(shown.data(), 1, shown.size(), to) == shown.size() && std::fflush(to) == 0;
+}
+
+/// The terminal must not wrap the line, or a carriage return would not lead to its beginning.
+void write_transient(std::string_view line) {
+  has_transient_line = true;
+  std::fputs(fmt::format("\r\x1b[?7l{}\x1b[K\x1b[?7h", libraft::base::printable(line)).c_str(), stderr);
+}
+
+std::array<std::string, 3> release_and_sizes(const json::Value& status) {
+  const auto size = [&status](const char* name) {
+    return status.find(name) == nullptr ? "" : size_text(number_in(status, name));
+  };
+  return {text_in(status, "release"), size("dataBytes"), size("freeBytes")};
+}
+
+std::string version_text(const json::Value& status, bool is_newest) {
+  const char* const of_cluster = is_newest ? "newestClusterVersion" : "clusterVersion";
+  if (status.find(of_cluster) == nullptr) return {};
+  const std::uint64_t machine = number_in(status, is_newest ? "newestStateMachineVersion" : "stateMachineVersion");
+  return fmt::format("{}{}{}", number_in(status, of_cluster), machine == 0 ? "" : fmt::format("/{}", machine),
+                     is_newest && is_set_in(status, "holdsVersions") ? " (holds)" : "");
+}
+
+/// The pages have only whole numbers, and the reader has limited the depth.
+void write_value(json::Writer& out, const json::Value& value) {  // NOLINT(misc-no-recursion)
+  if (const json::Object* const members = value.object()) {
+    out.begin_object();
+    for (const json::Member& member : *members) write_value(out.key(member.name), member.value);
+    out.end_object();
+  } else if (const json::Array* const elements = value.array()) {
+    out.begin_array();
+    for (const json::Value& element : *elements) write_value(out, element);
+    out.end_array();
+  } else if (const std::optional<std::uint64_t> number = value.u64()) {
+    out.u64(*number);
+  } else if (value.string() != nullptr) {
+    out.string(*value.string());
+  } else {
+    value.boolean() != nullptr ? out.boolean(*value.boolean()) : out.null();
+  }
+}
+
+void copy_members(json::Writer& out, const json::Value& object, std::initializer_list<const char*> names) {
+  for (const char* const name : names) {
+    if (const json::Value* const member = object.find(name)) write_value(out.key(name), *member);
+  }
 }
 
 std::string size_text(std::uint64_t bytes) {

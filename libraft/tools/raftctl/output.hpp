@@ -4,10 +4,16 @@
 #include "base/printable.hpp"
 #include "commands.hpp"
 
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
 #include <cstdint>
 #include <cstdio>
+#include <initializer_list>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace raftctl {
 
@@ -21,9 +27,35 @@ using libraft::base::counted;
 [[nodiscard]] std::string printable_json(std::string_view json);
 /// Writes lines for people, with an escape for each other control character. Returns false if that fails.
 bool write_text(std::FILE* to, std::string_view lines);
+/// Writes one line to the terminal of the standard error, which the next output replaces.
+void write_transient(std::string_view line);
+/// Returns the cells RELEASE, DATA and FREE for the status of a node or a host. They are empty if it lacks them.
+[[nodiscard]] std::array<std::string, 3> release_and_sizes(const json::Value& status);
+/// Returns "10", or "10/1" if there is a state machine version.
+[[nodiscard]] std::string version_text(const json::Value& status, bool is_newest);
+/// Writes a value of a page as it is.
+void write_value(json::Writer& out, const json::Value& value);
+/// Writes those of these members that `object` has.
+void copy_members(json::Writer& out, const json::Value& object, std::initializer_list<const char*> names);
 /// Returns a text such as "1.5 MiB".
 [[nodiscard]] std::string size_text(std::uint64_t bytes);
 /// At a terminal, shows what the command will destroy, and throws Failure unless the user agrees.
 void confirm(const Arguments& given, std::string_view consequence);
+
+/// Aligns the rows in columns.
+template <std::size_t Columns>
+std::string table(const std::vector<std::array<std::string, Columns>>& rows) {
+  std::array<std::size_t, Columns> widths{};
+  for (const auto& row : rows) {
+    for (std::size_t i = 0; i < Columns; ++i) widths[i] = std::max(widths[i], row[i].size());
+  }
+  std::string text;
+  for (const auto& row : rows) {
+    for (std::size_t i = 0; i < Columns; ++i) text += fmt::format("{:<{}}  ", row[i], widths[i]);
+    text.erase(text.find_last_not_of(' ') + 1);
+    text += '\n';
+  }
+  return text;
+}
 
 }  // namespace raftctl

@@ -3,8 +3,6 @@
 #include "hosts.hpp"
 #include "output.hpp"
 #include "placement/group_list.hpp"
-#include "platform/condition.hpp"
-#include "table.hpp"
 
 #include <libraft/http/typed_input.hpp>
 
@@ -13,9 +11,7 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
 #include <filesystem>
-#include <future>
 #include <set>
 #include <utility>
 
@@ -25,34 +21,27 @@ namespace {
 using libraft::GroupId;
 using libraft::placement::group_list_text;
 
-constexpr std::chrono::seconds kRestoreProgressInterval{3};
-
 struct Operation {
   std::string name;  ///< the end of its path
   std::vector<std::pair<const char*, std::string>> texts = {};
   std::uint64_t replicas = 0;
-  bool is_long = false;  ///< it runs only during its request, which therefore has no timeout
   bool replaces = false;
 
-  [[nodiscard]] Answer send(const Cluster& cluster, const std::string& url, bool has_begun) const {
+  [[nodiscard]] std::string body() const {
     json::Writer out;
     out.begin_object();
-    for (const auto& [field, text] : texts) out.member(field, text);
+    for (const auto& [field, value] : texts) out.member(field, value);
     if (replicas != 0) out.member("replicas", replicas);
     if (replaces) out.member("replace", true);
-    const std::optional<std::string> body = out.end_object().take();
-    if (!body) throw Failure(kUsage, "An argument is not valid UTF-8.");
-    const std::string path = "/raft/placement/" + name;
-    if (is_long) return cluster.without_timeout().send(url, "POST", path, *body);
-    // The host must name what it waits for before the time is up here.
-    return cluster.send(url, "POST",
-                        fmt::format("{}?waitMs={}&begun={}", path, cluster.timeout().count() / 2, has_begun), *body);
+    std::optional<std::string> text = out.end_object().take();
+    if (!text) throw Failure(kUsage, "An argument is not valid UTF-8.");
+    return *std::move(text);
   }
 };
 
 /// Returns the hosts that may carry an operation out.
 std::vector<HostView> hosts_of(const Cluster& cluster) {
-  const Hosts found = find_hosts(cluster, look_at_hosts(cluster, cluster.urls(), 0), 0);
+  const Hosts found = find_hosts(cluster);
   write_text(stderr, remarks_on_strangers(found));
   std::vector<HostView> hosts = hosts_to_ask(cluster, found);
   // Among strangers, the next host may have the other placement, which the user has not meant.
@@ -64,34 +53,52 @@ std::vector<HostView> hosts_of(const Cluster& cluster) {
   return hosts;
 }
 
-/// The timeout begins anew with each progress.
-void carry_out(const Cluster& cluster, const Operation& operation, const std::vector<HostView>& hosts) {
-  std::optional<Cluster> attempt = cluster.renewed();
+/// Returns the answer of the host that has completed the operation. Only the first host can read a backup.
+Answer carry_out(const Cluster& cluster, const Operation& operation, const std::vector<HostView>& hosts) {
+  const std::string body = operation.body();
+  const bool is_restore = operation.name.ends_with("restore");
+  Watch watch(cluster.renewed(), [&hosts](const Cluster& patient) { return works_of_hosts(patient, hosts); });
   std::set<std::string> seen;
-  std::string state = "No host has answered.";
+  std::string state;
   bool may_have_begun = false;
   bool has_begun = false;  // then a repeat must not undo a cancellation between two requests
   std::size_t turn = 0;
   do {
-    const std::string& url = hosts[turn % hosts.size()].url;
-    const Answer answer = operation.send(*attempt, url, has_begun);
-    const bool is_not_local = turn % hosts.size() != 0 && error_word_in(answer) == "not_local";
+    const std::string& url = hosts[turn].url;
+    // The host must name what it waits for before the time is up here.
+    const std::string path =
+        fmt::format("/raft/placement/{}?waitMs={}&begun={}", operation.name, cluster.timeout().count() / 2, has_begun);
+    const Answer answer = cluster.send_while([&watch] { return watch.is_advancing(); }, {url}, path, body);
+    const bool is_not_local = turn != 0 && error_word_in(answer) == "not_local";
     if (is_worth_repeating(answer) || is_not_local) {
       may_have_begun = may_have_begun || (answer.was_sent && !is_not_local);
-      ++turn;
+      if (seen.empty() && !is_not_local) state = why_refused(answer, url);
+      turn = is_restore ? 0 : (turn + 1) % hosts.size();
       continue;
     }
     const json::Value content = content_of(answer, url);
+    if (answer.status == 200) return answer;
     state = text_in(content, "waiting");
     has_begun = has_begun || is_set_in(content, "begun");
-    if (answer.status == 200) return;
     may_have_begun = true;
-    if (!seen.insert(state).second && operation.name != "restore") continue;
+    if (!seen.insert(state).second) continue;
     write_text(stderr, state + '\n');
-    attempt.emplace(cluster.renewed());
-  } while (attempt->pause());
-  throw may_have_begun ? Failure(kUnknown, state + " The cluster goes on. Repeat the command to wait longer.")
-                       : Failure(kNotDone, state);
+    watch.renew();
+  } while (watch.pause());
+  if (!may_have_begun || operation.name.starts_with("plan-")) throw Failure(kNotDone, state);
+  throw Failure(kUnknown, state +
+                              (is_restore ? " The host goes on; see 'raftctl placement'." : " The cluster goes on.") +
+                              " Repeat the command to wait longer.");
+}
+
+Report report_of_moves(const Answer& answer) {
+  const json::Value plan = content_of(answer, "");
+  std::vector<std::array<std::string, 4>> rows{{"FROM", "TO", "REPLICAS", "GROUPS"}};
+  for (const json::Value& moves : list_in(plan, "moves")) {
+    const auto host = [&moves](const char* name) { return moves.find(name) == nullptr ? "-" : text_in(moves, name); };
+    rows.push_back({host("from"), host("to"), std::to_string(number_in(moves, "count")), text_in(moves, "groups")});
+  }
+  return {(rows.size() == 1 ? "No replica would move.\n" : table(rows) + '\n') + "Nothing was changed.\n", answer.body};
 }
 
 /// A host that does not answer may start later. A host can have several names, so only numbers are compared.
@@ -118,7 +125,7 @@ Report success(const std::string& sentence) {
 }  // namespace
 
 Report show_placement(const Cluster& cluster, const Arguments& /*given*/) {
-  const Hosts hosts = find_hosts(cluster, look_at_hosts(cluster, cluster.urls(), 0), 0);
+  const Hosts hosts = find_hosts(cluster);
   std::string remarks = remarks_on_strangers(hosts) + remarks_on_set_aside(hosts);
   const std::string url = hosts_to_ask(cluster, hosts).front().url;
   const Answer answer = cluster.renewed().send(url, "GET", "/raft/placement");
@@ -153,7 +160,10 @@ Report show_placement(const Cluster& cluster, const Arguments& /*given*/) {
     if (!text_in(placement, state).empty()) text += fmt::format("Groups {}: {}\n", state, text_in(placement, state));
   }
   if (is_set_in(placement, "rebalancing")) text += "A rebalance is under way.\n";
-  return {text + remarks, answer.body};
+  Works works;
+  add_works(works, placement);
+  json::Writer unused;  // the page has the same numbers
+  return {text + report_works(works, unused) + remarks, answer.body};
 }
 
 Report create_groups(const Cluster& cluster, const Arguments& given) {
@@ -188,12 +198,15 @@ Report add_host(const Cluster& cluster, const Arguments& given) {
 }
 
 Report remove_host(const Cluster& cluster, const Arguments& given) {
+  if (given.is_dry_run)
+    return report_of_moves(carry_out(cluster, {"plan-remove-host", {{"id", given.node}}}, hosts_of(cluster)));
   carry_out(cluster, {"remove-host", {{"id", given.node}}}, hosts_of(cluster));
   return success(
       fmt::format("Host {} is no longer in the cluster. Its log says whether you may delete its folder.", given.node));
 }
 
-Report rebalance(const Cluster& cluster, const Arguments& /*given*/) {
+Report rebalance(const Cluster& cluster, const Arguments& given) {
+  if (given.is_dry_run) return report_of_moves(carry_out(cluster, {"plan-rebalance"}, hosts_of(cluster)));
   carry_out(cluster, {"rebalance"}, hosts_of(cluster));
   return success("The replicas and the leaders are spread over the hosts that are up.");
 }
@@ -238,31 +251,31 @@ Report restore(const Cluster& cluster, const Arguments& given) {
   if (given.file.empty()) throw Failure(kUsage, "The name of the file is empty.");
   const std::string groups = given.chosen_groups ? group_list_text(typed_groups(*given.chosen_groups)) : "";
   if (given.replaces_groups && groups.empty()) throw Failure(kUsage, "--replace needs --groups.");
-  const HostView host = hosts_of(cluster).front();
+  const std::vector<HostView> hosts = hosts_of(cluster);
   std::error_code ignored;
   if (given.file == "-" || std::filesystem::is_fifo(given.file, ignored)) {
-    throw Failure(kUsage,
-                  fmt::format("Hosts read no pipe. Save the backup in a file on host {}, and name that.", host.id));
+    throw Failure(kUsage, fmt::format("Hosts read no pipe. Save the backup in a file on host {}, and name that.",
+                                      hosts.front().id));
   }
-  Operation operation{"restore", {{"file", std::filesystem::absolute(given.file).string()}}, given.replicas, true};
-  operation.replaces = given.replaces_groups;
-  if (!groups.empty()) {
-    operation.texts.emplace_back("groups", groups);
+  Operation operation{given.is_dry_run ? "plan-restore" : "restore",
+                      {{"file", std::filesystem::absolute(given.file).string()}},
+                      given.replicas,
+                      given.replaces_groups};
+  if (!groups.empty()) operation.texts.emplace_back("groups", groups);
+  if (!groups.empty() && !given.is_dry_run) {
     confirm(given,
             fmt::format("These groups will lack all writes since the backup, and their replicas are set aside: {}",
                         spaced_list(typed_groups(groups))));
   }
-  auto done = std::async(std::launch::async, [&] { carry_out(cluster, operation, {host}); });
-  std::string shown;
-  while (groups.empty() && !libraft::platform::is_ready_within(done, kRestoreProgressInterval)) {
-    const json::Value placement = placement_of(cluster, host.url);
-    const std::size_t running = groups_in(placement, "running").size();
-    const std::size_t all = running + groups_in(placement, "waiting").size();
-    const std::string line = all == 0 ? "Verifying the backup, and waiting for all hosts.\n"
-                                      : fmt::format("Restored {} of {}.\n", running, counted(all, "group"));
-    if (line != std::exchange(shown, line)) write_text(stderr, line);
+  const Answer answer = carry_out(cluster, operation, hosts);
+  if (given.is_dry_run) {
+    const json::Value plan = content_of(answer, "");
+    const std::string replaced = text_in(plan, "replaced");
+    return {fmt::format("The backup is verified. This would restore {} of these groups: {}.\n{}Nothing was changed.\n",
+                        size_text(number_in(plan, "size")), text_in(plan, "groups"),
+                        replaced.empty() ? "" : "These would lack all writes since the backup: " + replaced + ".\n"),
+            answer.body};
   }
-  done.get();
   if (!groups.empty()) return success(fmt::format("These groups run with the data of the backup: {}.", groups));
   return success("All groups of the backup run, and are spread over the hosts.");
 }

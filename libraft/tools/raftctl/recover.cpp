@@ -87,35 +87,19 @@ std::string result_text(const json::Value& result) {
   return text.empty() ? "The groups have a quorum by now, so nothing was recovered.\n" : text;
 }
 
-void write_names(json::Writer& out, const char* field, const std::vector<std::string>& names) {
-  out.key(field).begin_array();
-  for (const std::string& name : names) out.string(name);
-  out.end_array();
-}
-
 Report report_of_plan(const json::Value& plan, std::string text, bool is_dry_run) {
   const Share without = shares_of(plan)[""];
   json::Writer out;
   out.begin_object().member("ok", without.is_empty()).member("withoutSurvivor", without.list());
   out.member("dryRun", is_dry_run);
-  for (const char* const field : {"answering", "lost"}) write_names(out, field, texts_in(plan, field));
-  out.key("recoveries").begin_array();
-  for (const json::Value& recovery : list_in(plan, "recoveries")) {
-    out.begin_object();
-    if (is_set_in(recovery, "placement")) out.member("placement", true);
-    for (const char* const field : {"groups", "survivor", "reason"}) {
-      if (recovery.find(field) != nullptr) out.member(field, text_in(recovery, field));
-    }
-    out.end_object();
-  }
-  return {std::move(text), out.end_array().end_object().take().value_or("{}"), without.is_empty() ? kDone : kNotDone};
+  copy_members(out, plan, {"answering", "lost", "recoveries"});
+  return {std::move(text), out.end_object().take().value_or("{}"), without.is_empty() ? kDone : kNotDone};
 }
 
 /// Repeats a plan without its reasons, which may differ for each group and so exceed the limit of a request.
 std::string body_of_plan(const json::Value& plan) {
   json::Writer out;
-  out.begin_object().member("groups", text_in(plan, "groups")).member("timeoutMs", number_in(plan, "timeoutMs"));
-  for (const char* const field : {"answering", "lost", "alive"}) write_names(out, field, texts_in(plan, field));
+  copy_members(out.begin_object(), plan, {"groups", "timeoutMs", "answering", "lost", "alive"});
   out.key("recoveries").begin_array();
   for (const auto& [survivor, share] : shares_of(plan)) {
     const auto begin = [&out, &name = survivor]() -> json::Writer& {
@@ -128,17 +112,17 @@ std::string body_of_plan(const json::Value& plan) {
 }
 
 std::string body_of_question(const Hosts& hosts, const std::string& groups, std::chrono::milliseconds timeout) {
-  std::vector<std::string> alive;
+  json::Writer out;
+  out.begin_object().member("groups", groups).key("alive").begin_array();
   for (const HostView& host : answering_hosts(hosts)) {
     // A host with another cluster id has only taken the address of one that is gone.
     const auto has_other_id = [&host](const HostView& fellow) {
       return host.cluster().differs_from({fellow.cluster().id, ""});
     };
     if (std::any_of(hosts.present.begin(), hosts.present.end(), has_other_id)) continue;
-    alive.push_back(host.id);
+    out.string(host.id);
   }
-  json::Writer out;
-  write_names(out.begin_object().member("groups", groups), "alive", alive);
+  out.end_array();
   return out.member("timeoutMs", static_cast<std::uint64_t>(timeout.count())).end_object().take().value_or("{}");
 }
 
@@ -149,7 +133,7 @@ struct Planned {
 
 /// Asks one host after the other, because a host that is cut off from a running one refuses.
 Planned ask_for_plan(const Cluster& cluster, const std::string& groups) {
-  const Hosts found = find_hosts(cluster, look_at_hosts(cluster, cluster.urls(), 0), 0);
+  const Hosts found = find_hosts(cluster);
   write_text(stderr, remarks_on_strangers(found));
   const std::string body = body_of_question(found, groups, cluster.timeout());
   write_text(stderr, "Making the plan. It takes three election timeouts if a group has no quorum.\n");
@@ -171,8 +155,8 @@ Planned ask_for_plan(const Cluster& cluster, const std::string& groups) {
 }
 
 json::Value apply_plan(const Cluster& cluster, const Planned& planned) {
-  const Answer answer =
-      cluster.without_timeout().send(planned.url, "POST", "/raft/placement/apply-recovery", body_of_plan(planned.plan));
+  const Answer answer = cluster.with_extra_time(std::chrono::days(1))
+                            .send(planned.url, "POST", "/raft/placement/apply-recovery", body_of_plan(planned.plan));
   const bool may_have_begun =
       answer.status == 202 || error_word_in(answer) == "unavailable" || (answer.status == 0 && answer.was_sent);
   if (!may_have_begun) return content_of(answer, planned.url);

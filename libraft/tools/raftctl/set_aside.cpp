@@ -3,7 +3,6 @@
 
 #include "commands.hpp"
 #include "output.hpp"
-#include "table.hpp"
 
 #include <libraft/http/typed_input.hpp>
 
@@ -50,17 +49,6 @@ std::string table_of_set_aside(const std::vector<SetAside>& hosts) {
   return rows.size() == 1 ? "" : table(rows);
 }
 
-void write_set_aside(json::Writer& out, const SetAside& found) {
-  for (const json::Value& replica : found.replicas) {
-    out.begin_object().member("host", found.host.id);
-    for (const char* const field : {"id", "group", "reason"}) out.member(field, text_in(replica, field));
-    for (const char* const field : {"bytes", "lastLogIndex", "lastLogTerm"})
-      out.member(field, number_in(replica, field));
-    out.member("inTheWay", is_set_in(replica, "inTheWay"));
-    out.member("redundant", is_set_in(replica, "redundant")).end_object();
-  }
-}
-
 /// An endpoint needs no search, so that it can be a host that no cluster knows.
 HostView host_with_id(const Cluster& cluster, const std::string& id) {
   std::vector<HostView> hosts = look_at_hosts(cluster, cluster.urls(), 0);
@@ -96,7 +84,7 @@ std::string remark_on_pending(const HostView& host) {
 }
 
 std::vector<SetAside> find_all_set_aside(const Cluster& cluster, std::string& silent) {
-  const Hosts hosts = find_hosts(cluster, look_at_hosts(cluster, cluster.urls(), 0), 0);
+  const Hosts hosts = find_hosts(cluster);
   std::vector<SetAside> found;
   for (const HostView& host : answering_hosts(hosts)) found.push_back(set_aside_on(cluster, host));
   for (const HostView& host : hosts.present) {
@@ -107,12 +95,17 @@ std::vector<SetAside> find_all_set_aside(const Cluster& cluster, std::string& si
 }
 
 Report show_set_aside(const Cluster& cluster, const Arguments& /*given*/) {
-  const Hosts hosts = find_hosts(cluster, look_at_hosts(cluster, cluster.urls(), 0), 0);
+  const Hosts hosts = find_hosts(cluster);
   std::vector<SetAside> found;
   json::Writer out;
   out.begin_object().key("replicas").begin_array();
-  for (const HostView& host : answering_hosts(hosts))
-    write_set_aside(out, found.emplace_back(set_aside_on(cluster, host)));
+  for (const HostView& host : answering_hosts(hosts)) {
+    for (const json::Value& replica : found.emplace_back(set_aside_on(cluster, host)).replicas) {
+      copy_members(out.begin_object().member("host", host.id), replica,
+                   {"id", "group", "reason", "bytes", "lastLogIndex", "lastLogTerm", "inTheWay", "redundant"});
+      out.end_object();
+    }
+  }
   out.end_array().key("silentHosts").begin_array();
   std::string silent;
   for (const HostView& host : hosts.present) {

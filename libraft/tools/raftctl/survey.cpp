@@ -45,12 +45,19 @@ class Looks {
   std::map<std::string, std::shared_future<Look>> looks_;
 };
 
+json::Array own_problems_of(const Node& node) {
+  json::Array own = list_in(node.status, "problems");
+  std::erase_if(own, [&node](const json::Value& problem) { return text_in(problem, "member") != node.name(); });
+  return own;
+}
+
 void require_one_cluster(const std::vector<Node>& nodes) {
   std::string listed;
   bool differ = false;
   for (const Node& node : nodes) {
     if (!node.has_log()) continue;
     listed += fmt::format("  {} is {} of the cluster {}\n", node.url, node.name(), node.members.cluster.text());
+    for (const json::Value& problem : own_problems_of(node)) listed += "    " + text_in(problem, "cause") + '\n';
     for (const Node& other : nodes) differ = differ || other.is_foreign_to(node);
   }
   if (!differ) return;
@@ -150,8 +157,10 @@ Survey survey(const Cluster& cluster) {
   for (const Member& member : contact.members.list) {
     std::optional<Node> node = member.id == contact.name() ? contact : looks.at(member.raft_url).node;
     std::string mismatch = node ? mismatch_of(*node, member, contact) : std::string();
+    json::Array own = mismatch.empty() ? json::Array() : own_problems_of(*node);
     if (!mismatch.empty()) node.reset();
-    found.members.push_back({member, std::move(node), std::move(mismatch)});
+    std::string problem = member.id == contact.name() ? std::string() : looks.at(member.raft_url).problem;
+    found.members.push_back({member, std::move(node), std::move(mismatch), std::move(problem), std::move(own)});
   }
   return found;
 }
@@ -185,6 +194,24 @@ Survey checked_survey(const Cluster& cluster, const std::vector<std::string>& re
   Survey found = survey(cluster);
   require_expected_nodes(found, repaired);
   return found;
+}
+
+std::vector<Process> processes_of(const Cluster& cluster, const std::string& name) {
+  std::vector<Process> all;
+  const std::vector<HostView> hosts = hosts_for_all_groups(cluster);
+  for (const HostView& host : hosts) {
+    if (name.empty() || host.is_named(name))
+      all.push_back({host.id, host.url, host.answers() ? host.summary : json::Value()});
+  }
+  if (!hosts.empty() && all.empty()) throw Failure(kNotDone, fmt::format("{} is no host of this cluster.", name));
+  if (!hosts.empty()) return all;
+  const Survey found = checked_survey(cluster);
+  if (!name.empty()) require_member(found.contact.members, name);
+  for (const Sighting& seen : found.members) {
+    const Node node = seen.node.value_or(Node{seen.member.raft_url});
+    if (name.empty() || seen.member.is_named(name)) all.push_back({seen.member.id, node.url, node.status});
+  }
+  return all;
 }
 
 }  // namespace raftctl

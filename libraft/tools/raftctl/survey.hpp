@@ -14,6 +14,9 @@ struct Sighting {
   Member member;
   std::optional<Node> node;  ///< empty if the member does not answer there
   std::string mismatch;      ///< says which other node answers there; empty if none does
+  std::string problem = {};  ///< why nobody answers there; see Cluster::look_at()
+  /// The problems that the node of a mismatch has itself, such as its failure after a split brain.
+  json::Array own_problems = {};
 };
 
 struct Survey {
@@ -36,6 +39,14 @@ struct NeedsGroup : Failure {
 void require_expected_nodes(const Survey& found, const std::vector<std::string>& repaired = {});
 /// Does survey() and require_expected_nodes().
 [[nodiscard]] Survey checked_survey(const Cluster& cluster, const std::vector<std::string>& repaired = {});
+/// A node or a host.
+struct Process {
+  std::string id;
+  std::string url;
+  json::Value status;  ///< its page /raft/status or /raft/groups; null if it does not answer
+};
+/// Returns the one with this name, or all. They are hosts if the endpoints are, and no group is named.
+[[nodiscard]] std::vector<Process> processes_of(const Cluster& cluster, const std::string& name = {});
 /// Says why `node` is not `member` of the cluster of `contact`. Empty if it is.
 [[nodiscard]] std::string mismatch_of(const Node& node, const Member& member, const Node& contact);
 

@@ -45,9 +45,12 @@ struct Round {
   std::set<std::string> answered;                                  ///< URLs
   std::vector<HostView> hosts;                                     ///< empty for a single cluster
   std::vector<std::string> obstacles;                              ///< sentences
-  bool is_hopeless = false;                                        ///< waiting cannot remove an obstacle
+  Works works;
+  bool is_hopeless = false;    ///< waiting cannot remove an obstacle
+  std::size_t objections = 0;  ///< also repeated ones
 
   void object(std::string sentence) {
+    ++objections;
     if (noted_.insert(sentence).second) obstacles.push_back(std::move(sentence));
   }
 
@@ -94,6 +97,7 @@ void look_at_nodes(const Cluster& cluster, Round& round) {
     replica.is_changing = seen.node->members.is_changing;
     replicas[seen.member.raft_url] = std::move(replica);
     round.answered.insert(seen.member.raft_url);
+    add_works(round.works, seen.node->status);
   }
 }
 
@@ -139,6 +143,7 @@ class Judge {
  public:
   void judge(Round& round) {
     std::map<std::uint64_t, std::uint64_t> ends;
+    std::uint64_t ready = 0;
     for (const auto& [group, replicas] : round.groups) {
       const Replica* leader = nullptr;  // a deposed one may not know it yet
       for (const auto& [url, replica] : replicas) {
@@ -153,8 +158,11 @@ class Judge {
         continue;
       }
       ends[group] = leader->last;
+      const std::size_t objections = round.objections;
       judge_group(round, group, *leader, where);
+      if (round.objections == objections) ++ready;
     }
+    if (round.groups.size() > 1) round.works.push_back({"catch_up", "Ready", "groups", ready, round.groups.size()});
     ends_ = std::move(ends);
   }
 
@@ -184,6 +192,7 @@ class Judge {
       } else if (replica == replicas.end()) {
         object(name + " has no replica.");
       } else if (replica->second.applied < wanted) {
+        round.works.push_back({"catch_up", where + name, "entries", replica->second.applied, leader.last});
         object(fmt::format("{} lags by {}.", name, counted(leader.last - replica->second.applied, "entry", "entries")));
       } else if (!replica->second.problem.empty()) {
         object(fmt::format("{} is not ready: {}.", name, replica->second.problem));
@@ -212,15 +221,18 @@ void object_to_silent_endpoints(const Cluster& cluster, Round& round) {
 Round next_round(const Cluster& cluster, Judge& judge) {
   Round round;
   try {
-    std::vector<HostView> endpoints;
-    if (!cluster.group()) endpoints = look_at_hosts(cluster.renewed(), cluster.urls(), 0);
-    if (std::any_of(endpoints.begin(), endpoints.end(), [](const HostView& host) { return host.answers(); })) {
+    if (std::vector<HostView> endpoints = endpoints_of_all_groups(cluster.renewed()); !endpoints.empty()) {
       look_at_replicas(cluster, std::move(endpoints), round);
     } else {
       look_at_nodes(cluster.renewed(), round);
     }
     judge.judge(round);
     if (!round.hosts.empty() && round.obstacles.empty()) object_to_silent_endpoints(cluster, round);
+    if (!round.hosts.empty() && !round.obstacles.empty()) {
+      for (Work& work : works_of_hosts(cluster, round.hosts)) round.works.push_back(std::move(work));
+    }
+    std::erase_if(round.works, std::mem_fn(&Work::is_routine));
+    std::ranges::stable_partition(round.works, [](const Work& work) { return work.unit != "entries"; });
   } catch (const Failure& failure) {
     if (failure.exit_code == kUsage) throw;
     round.object(failure.what());
@@ -240,10 +252,10 @@ std::string obstacles_in(const Round& round) {
 }
 
 /// Returns false if the time is up.
-bool pause_for_round(const Cluster& cluster) {
+bool pause_for_round(Watch& watch) {
   const auto end = Clock::now() + kRoundInterval;
-  if (!cluster.pause()) return false;
-  while (Clock::now() < end && cluster.pause()) continue;
+  if (!watch.is_advancing()) return false;
+  while (Clock::now() < end && watch.pause()) continue;
   return true;
 }
 
@@ -251,11 +263,13 @@ bool pause_for_round(const Cluster& cluster) {
 
 Report wait_until_safe(const Cluster& cluster, const Arguments&) {
   Judge judge;
+  Watch watch(cluster);
   for (auto notice_at = Clock::now() + kRoundInterval;;) {
     const Round round = next_round(cluster, judge);
     if (round.obstacles.empty())
       return {"All members have caught up. It is safe to stop one of them.\n", R"({"ok":true})"};
-    if (round.is_hopeless || !pause_for_round(cluster)) {
+    watch.note(round.works);
+    if (round.is_hopeless || !pause_for_round(watch)) {
       throw Failure(kNotDone, "It is not safe to stop a node.\n" + obstacles_in(round));
     }
     if (Clock::now() < notice_at + kRoundInterval) continue;

@@ -60,12 +60,14 @@ def has_settled(status: dict[str, Any]) -> bool:
 
 
 def _without_chance(text: str) -> str:
-    """Leaves out the numbers of JSON. In other text, leaves out who leads, terms, entries and the width of columns."""
+    """Leaves out numbers and ids of JSON. Elsewhere, leaves out who leads, terms, entries and the width of columns."""
     try:
-        return json.dumps(json.loads(text, parse_int=lambda _: 0, parse_float=lambda _: 0), sort_keys=True)
+        ids = re.sub(r'"[0-9a-f]{16}"', '"id"', text)
+        return json.dumps(json.loads(ids, parse_int=lambda _: 0, parse_float=lambda _: 0), sort_keys=True)
     except ValueError:
         for pattern, replacement in ((r"  +", " "), (r" (leader|follower) \d+ \d+ \d+ ", " role numbers "),
                                      (r"(?m)^n[1-5] leads in term \d+", "someone leads"),
-                                     (r"up to entry \d+", "up to an entry")):
+                                     (r"up to entry \d+", "up to an entry"),
+                                     (r"(?m) [\d.]+( [\d.]+ (bytes?|[KMGT]iB)){2}$", " release and sizes")):
             text = re.sub(pattern, replacement, text)
         return text.rstrip("\n")

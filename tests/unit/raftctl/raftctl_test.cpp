@@ -144,6 +144,7 @@ TEST_CASE("a leader that does not answer at its URL is named") {
 TEST_CASE("the status tells whether a node is down or only its pages cannot be reached") {
   FakeNode leader;
   leader.status = R"({"nodeId":"n1","state":"leader","term":7,"commitIndex":9,"lastApplied":8,"mayFail":1,)"
+                  R"("release":"0.14.0","dataBytes":1536,"freeBytes":1048576,)"
                   R"("clusterVersion":9,"newestClusterVersion":9,"peers":[)"
                   R"({"id":"n2","answers":true,"newestClusterVersion":10,"newestStateMachineVersion":1,)"
                   R"("holdsVersions":true},{"id":"n3","answers":false}]})";
@@ -152,13 +153,14 @@ TEST_CASE("the status tells whether a node is down or only its pages cannot be r
       R"({"id":"n2","role":"voter","raftUrl":"http://127.0.0.1:1"},{"id":"n3","role":"voter","raftUrl":""}]})";
   const auto report = raftctl::show_status(Cluster(leader.url, 20s), {});
   CHECK(report.text ==
-        "NODE  STATE        TERM  COMMITTED  APPLIED  URL                 VERSION\n"
-        "n1    leader       7     9          8        http://a            9\n"
+        "NODE  STATE        TERM  COMMITTED  APPLIED  URL                 VERSION       RELEASE  DATA     FREE\n"
+        "n1    leader       7     9          8        http://a            9             0.14.0   1.5 KiB  1.0 MiB\n"
         "n2    unreachable                            http://127.0.0.1:1  10/1 (holds)\n"
         "n3    unreachable\n"
         "\n"
         "The cluster has version 9.\n"
         "n2 answers the leader, but its admin endpoints cannot be reached from here.\n"
+        "n3 at  is not a URL.\n"
         "n1 leads in term 1.\n");
   CHECK_THAT(
       report.json,
@@ -181,14 +183,16 @@ TEST_CASE("the status shows the repairs, abstentions and founding risks of all n
   FakeNode leader;
   FakeNode damaged;
   leader.lead();
-  damaged.status = R"({"nodeId":"n2","state":"follower","repair":"entry 7 is damaged",)"
-                   R"("abstention":"it lost entry 9","foundingRisk":"it would found a cluster"})";
+  damaged.status =
+      R"({"nodeId":"n2","state":"follower","repair":"entry 7 is damaged",)"
+      R"("abstention":"it lost entry 9","foundingRisk":"it would found a cluster",)"
+      R"("problems":[{"kind":"repairing","member":"n2","cause":"n2 repairs its data.","advice":"Wait."}]})";
   leader.members =
       R"({"members":[{"id":"n1","role":"voter"},{"id":"n2","role":"voter","raftUrl":")" + damaged.url + R"("}]})";
   const auto report = raftctl::show_status(Cluster(leader.url, 20s), {});
   CHECK_THAT(report.text, contains_text("\nn2    repairing  "));
-  CHECK_THAT(report.text, contains_text("n2 repairs its data: entry 7 is damaged.\nn2 abstains: it lost entry 9.\n"
-                                        "n2 warns: it would found a cluster.\n"));
+  CHECK_THAT(report.text, contains_text("\nn2 repairs its data. Wait.\nn1 leads in term 1.\n"));
+  CHECK(raftctl::explain(Cluster(leader.url, 20s), {}).exit_code == raftctl::kNotDone);
   CHECK_THAT(report.json, contains_text(R"("repair":"entry 7 is damaged","abstention":"it lost entry 9",)"
                                         R"("foundingRisk":"it would found a cluster")"));
 }
