@@ -62,13 +62,14 @@ TimePoint probe_at(const State& state) {
 }
 
 /// A follower that is down does not keep the group awake. It wakes the leader when it returns. One that still applies
-/// does, or the leader would not learn that it is done.
+/// or is impaired does, or the leader would not learn that this is over.
 bool have_followers_answered(const State& state, const Leader& leader, const Quiescence::Heartbeat& heartbeat) {
   return std::all_of(leader.followers.begin(), leader.followers.end(), [&](const auto& each) {
     const Progress& progress = each.second;
     const bool has_answered = progress.heard_at() >= heartbeat.at && progress.match() == heartbeat.commit;
     const Readiness& readiness = progress.readiness();
-    const bool lets_rest = progress.timers().may_quiesce && !readiness.is_applying && !readiness.is_loading;
+    const bool lets_rest = progress.timers().may_quiesce && !readiness.is_applying && !readiness.is_loading &&
+                           progress.impairment() == Impairment::none;
     return (has_answered && lets_rest) || state.timers.now - progress.heard_at() > state.options.election_timeout;
   });
 }
