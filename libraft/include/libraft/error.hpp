@@ -29,7 +29,7 @@ enum class errc {
   cancelled = 10,            ///< SnapshotTask::save was asked to stop, or a change of members was cancelled
   wrong_term = 11,           ///< the current term is not `ProposeOptions::only_in_term`; nothing was appended
   transfer_failed = 12,      ///< leadership was not handed over in time
-  not_caught_up = 13,        ///< this node did not apply the needed entry in time; nothing was changed
+  not_caught_up = 13,        ///< this node did not get an entry, or pass a command on, in time; nothing changed
   membership_changed = 14,  ///< the members are not those that the caller expected, or another change replaced this one
   no_majority = 15,         ///< after this change, too few voters would answer; nothing was changed
   no_leader = 16,           ///< this node knows no leader; nothing was done

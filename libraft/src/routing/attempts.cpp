@@ -57,7 +57,7 @@ void Attempts::begin_pass(Open& open) {
 }
 
 void Attempts::advance(Open& open) {
-  if (now_ >= open.deadline) return calls_.end_late(open);
+  if (now_ >= open.deadline) return end_late(open);
   bool may_relay = false;
   const NodeId host = next_host(open, may_relay);
   host == NodeId{} ? end_pass(open) : ask(open, host, may_relay);
@@ -250,7 +250,14 @@ void Attempts::on_refusal(Open& open, const host_rpc::Answer& answer) {
 // Hosts that do not answer.
 
 void Attempts::on_time() {
-  while (Open* const open = calls_.next_due(now_)) now_ >= open->deadline ? calls_.end_late(*open) : on_due(*open);
+  while (Open* const open = calls_.next_due(now_)) now_ >= open->deadline ? end_late(*open) : on_due(*open);
+}
+
+/// Only a whole pass in vain shows that the group has no leader, and any later answer shows that it has one.
+void Attempts::end_late(Open& open) {
+  if (open.refusal == errc::no_leader && (open.pauses == 0 || open.group->answered_at > open.begun_at))
+    open.refusal = is_command(open.call.kind) || open.call.kind == Kind::feed ? errc::not_caught_up : errc::timeout;
+  calls_.end_late(open);
 }
 
 /// Half of the patience passes before the poll, and half after it.

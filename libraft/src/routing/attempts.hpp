@@ -64,6 +64,7 @@ class Attempts {
   void send(Open& open);
   void on_batch(Open& open, host_rpc::Answer& answer);
   void on_refusal(Open& open, const host_rpc::Answer& answer);
+  void end_late(Open& open);
   void on_due(Open& open);
   void keep_waiting(Open& open);
   void wait(Open& open, Duration time) { calls_.set_due(open, node::deadline_after(now_, time)); }

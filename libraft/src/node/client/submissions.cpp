@@ -269,6 +269,7 @@ void Submissions::on_time(TimePoint now) {
       late->refusal = at(late->ticket).is_held && node_.status.leader ? errc::not_caught_up : reason_of_delay();
       leave_batch(late->ticket);
     }
+    if (late->refusal == errc::no_leader && node_.status.leader) late->refusal = errc::not_caught_up;
     calls_.end_late(*late);
   }
   if (now >= read_.again_at) read_.again_at = kNever;
