@@ -106,6 +106,11 @@ struct LIBRAFT_EXPORT FileSystem {
     static_cast<void>(path);
     return std::make_error_code(std::errc::not_supported);
   }
+  /// Returns true if the volume of the directory `path` has a limit on its number of files, and has reached it.
+  [[nodiscard]] virtual bool lacks_inodes(const std::string& path) {
+    static_cast<void>(path);
+    return false;
+  }
   /// Removes a directory if it exists and is empty. The change need not be durable. By default, the directory stays.
   virtual void remove_empty_directory(const std::string& path) { static_cast<void>(path); }
   /// Returns how many bytes the system sends to the device if one byte of a file in the directory `path` changes.

@@ -281,6 +281,8 @@ struct Storage {
   /// Returns how many more bytes the log and the snapshots can take together. With this number, the node compacts
   /// before the volume is full, and keeps room for its next snapshot. After an error, it does neither.
   [[nodiscard]] virtual Result<std::uint64_t> free_bytes() { return std::make_error_code(std::errc::not_supported); }
+  /// Returns true if the volume can take no more files, whatever `free_bytes` says. The node asks after that call.
+  [[nodiscard]] virtual bool lacks_inodes() { return false; }
 
   /// Frees a little of the space of replaced snapshots and compacted entries, so that `write` and `publish` need not.
   /// Returns false if nothing is left to free. The node calls it several times a second, and again at once after true.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <libraft/configuration.hpp>
+#include <libraft/error.hpp>
 #include <libraft/identity.hpp>
 #include <libraft/logger.hpp>
 #include <libraft/message.hpp>
@@ -10,6 +11,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -118,6 +120,13 @@ struct Transport {
   [[nodiscard]] virtual std::optional<std::chrono::system_clock::time_point> certificate_expiry() const {
     return std::nullopt;
   }
+
+  /// Returns why the last attempt to reach each peer has failed, in the words of the system. The node asks several
+  /// times a second, and shows the reasons with its problems.
+  ///
+  /// Use `errc::identity_mismatch` if a node of another cluster or with another id has answered. The id of this node
+  /// stands for a loopback address that keeps the peers out.
+  [[nodiscard]] virtual std::map<NodeId, Failure> link_errors() const { return {}; }
 };
 
 /// @}

@@ -51,6 +51,7 @@ class ForwardingFileSystem : public FileSystem {
   std::error_code sync_directory(const std::string& path) override { return below_.sync_directory(path); }
   Result<std::unique_ptr<FileLock>> lock(const std::string& path) override { return below_.lock(path); }
   Result<std::uint64_t> free_bytes(const std::string& path) override { return below_.free_bytes(path); }
+  bool lacks_inodes(const std::string& path) override { return below_.lacks_inodes(path); }
   void remove_empty_directory(const std::string& path) override { below_.remove_empty_directory(path); }
   std::uint64_t block_bytes(const std::string& path) override { return below_.block_bytes(path); }
 

@@ -59,6 +59,7 @@ class TransparentStorage : public ForwardingStorage {
   [[nodiscard]] bool can_salvage() const override { return wrapped().can_salvage(); }
   Result<Salvage*> salvage() override { return wrapped().salvage(); }
   Result<std::uint64_t> free_bytes() override { return wrapped().free_bytes(); }
+  bool lacks_inodes() override { return wrapped().lacks_inodes(); }
   [[nodiscard]] std::uint64_t last_padding_bytes() const noexcept override { return wrapped().last_padding_bytes(); }
   Result<bool> reclaim() override { return wrapped().reclaim(); }
   bool begin_write(const WriteBatch& batch, WriteListener& listener) override {

@@ -16,6 +16,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <initializer_list>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -115,6 +116,7 @@ class TcpNode {
   }
   void send(std::uint64_t to, MessageBody body) { send(message(to, std::move(body))); }
   void send(Message whole) { transport_->send({&whole, 1}); }
+  [[nodiscard]] std::map<NodeId, Failure> link_errors() const { return transport_->link_errors(); }
 
   TellingSink sink;
 

@@ -3,6 +3,9 @@
 #include "unit/runtime/node_fixture.hpp"
 #include "unit/transport/tcp_fixture.hpp"
 
+#include <asio/io_context.hpp>
+#include <asio/ip/tcp.hpp>
+
 #include <chrono>
 #include <condition_variable>
 #include <map>
@@ -107,6 +110,22 @@ TEST_CASE("each connection brings the greeting of the peer") {
   CHECK(heard == std::map<std::uint64_t, std::string>{{1, "http://one"}, {2, "http://two"}});
 }
 
+TEST_CASE("a node whose name resolves to loopback says so if a peer has another kind of address") {
+  const bool is_remote = GENERATE(false, true);
+  asio::io_context context;
+  TcpOptions options;
+  const std::string port =
+      std::to_string(asio::ip::tcp::acceptor(context, {asio::ip::address_v4::loopback(), 0}).local_endpoint().port());
+  options.listen = "localhost:" + port;
+  options.allow_insecure = true;
+  TcpNode node(1, options);
+  // The unspecified address is not loopback, but leads to this machine, and so at most to this node.
+  node.know(std::vector<Peer>{{{2}, (is_remote ? "0.0.0.0:" : "127.0.0.1:") + port}});
+  REQUIRE(node.sink.wait([](const Told& told) { return told.count(2, PeerEvent::unreachable) == 1; }));
+  CHECK(node.sink.told().lines_with(port + " resolves to the loopback address") == (is_remote ? 1 : 0));
+  CHECK(node.link_errors().contains({1}) == is_remote);
+}
+
 TEST_CASE("the end and the return of a peer are reported and logged once") {
   auto second = std::make_unique<TcpNode>(2);
   TcpNode first(1);
@@ -114,9 +133,11 @@ TEST_CASE("the end and the return of a peer are reported and logged once") {
   CHECK(first.sink.wait([](const Told& told) { return told.count(2, PeerEvent::reachable) == 1; }));
   second.reset();
   CHECK(first.sink.wait([](const Told& told) { return told.count(2, PeerEvent::unreachable) == 1; }));
+  CHECK(first.link_errors().at({2}).reason.starts_with(address_of(2) + ": "));
   second = std::make_unique<TcpNode>(2);
   second->know({1});
   CHECK(first.sink.wait([](const Told& told) { return told.count(2, PeerEvent::reachable) == 2; }));
+  CHECK(first.link_errors().empty());
   CHECK(reaches(first, 2, *second));
   const Told told = first.sink.told();
   CHECK(told.events.size() == 3);

@@ -157,6 +157,14 @@ std::unique_ptr<PeerSender> HttpTransport::sender_to(const Peer& peer) {
   }
 }
 
+std::map<NodeId, Failure> HttpTransport::link_errors() const {
+  std::map<NodeId, Failure> errors;
+  for (const auto& [id, sender] : senders_) {
+    if (std::optional<Failure> error = sender->error()) errors.emplace(id, *std::move(error));
+  }
+  return errors;
+}
+
 void HttpTransport::send(std::span<Message> messages) {
   for (Message& message : messages) {
     if (!is_request(message.body)) {

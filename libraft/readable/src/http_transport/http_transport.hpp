@@ -39,6 +39,7 @@ class HttpTransport final : public Transport, private PeerSenderHost {
   void stop() noexcept override;
   [[nodiscard]] std::string error_detail() const override { return problem_; }
   [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
+  [[nodiscard]] std::map<NodeId, Failure> link_errors() const override;
 
   /// Handles a request of another node. Answers 200 with the reply, 4xx for a request that this node must not handle
   /// (it changes nothing), or 503 if there is no reply in time. Thread-safe.

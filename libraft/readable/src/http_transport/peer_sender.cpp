@@ -5,6 +5,7 @@
 #include "platform/http_client.hpp"
 #include "platform/signals.hpp"
 
+#include <libraft/http/json.hpp>
 #include <libraft/http/url.hpp>
 
 #include <algorithm>
@@ -24,12 +25,21 @@ constexpr int kControlWorkers = 2;
 constexpr int kNoteWorkers = 2;
 // Enough for the largest note in base64.
 constexpr std::size_t kAnswerBytesMax = 4u << 20;
+// A longer answer is no refusal of a node.
+constexpr std::size_t kRefusalBytesMax = 1024;
 // How often the destructor interrupts a request. A new request may begin just after an interruption.
 constexpr std::chrono::milliseconds kInterruptInterval{20};
 
 // By default, nodes listen on 127.0.0.1, but "localhost" would first try ::1.
 std::string host_to_connect(const NodeUrl& url) {
   return url.host == "localhost" ? "127.0.0.1" : url.host;
+}
+
+// The client does not keep the error of the system.
+const char* words_for(httplib::Error error) {
+  if (error == httplib::Error::Connection) return "the connection is refused, or the host is unknown";
+  if (error == httplib::Error::ConnectionTimeout) return "the connection times out";
+  return "the request gets no answer";
 }
 
 }  // namespace
@@ -94,6 +104,7 @@ class PeerSender::Worker {
     const bool reached = post(path_of(request.body), written->body, answer);
     if (!reached || answer.status != 200) {
       // An error does not make the peer reachable, because nodes that start or stop also answer with errors.
+      if (!reached || answer.status != 503 || lane_ == Lane::control) owner_.set_error(failure_of(reached, answer));
       if (!reached) owner_.experience(false);
       // A leader that steps down never replies to a ReadIndex, and a node may drop an RPC. So these are no problem to
       // log.
@@ -102,8 +113,20 @@ class PeerSender::Worker {
       return false;
     }
     if (!owner_.host_.take_answer(request, written->request_id, answer.body)) return false;
+    owner_.set_error(std::nullopt);
     owner_.experience(true);
     return true;
+  }
+
+  [[nodiscard]] Failure failure_of(bool reached, const httplib::Response& answer) const {
+    if (!reached) return {errc::io_error, owner_.url_ + ": " + words_for(error_)};
+    std::string ignored;
+    const auto body = json::parse(std::string_view(answer.body).substr(0, kRefusalBytesMax), ignored);
+    const std::string* const word = body ? body->find_string("error") : nullptr;
+    const bool is_other =
+        word != nullptr && (*word == "wrong_cluster" || *word == "wrong_receiver" || *word == "same_id");
+    return {is_other ? errc::identity_mismatch : errc::io_error,
+            owner_.url_ + ": HTTP status " + std::to_string(answer.status) + (word != nullptr ? ", " + *word : "")};
   }
 
   bool post(std::string_view path, const std::string& body, httplib::Response& answer) {
@@ -128,9 +151,9 @@ class PeerSender::Worker {
       received.append(bytes, count);
       return true;
     };
-    httplib::Error error = httplib::Error::Success;
+    error_ = httplib::Error::Success;
     answer = httplib::Response();
-    if (!client_->send(request, answer, error)) return false;
+    if (!client_->send(request, answer, error_)) return false;
     answer.body = std::move(received);
     return true;
   }
@@ -139,8 +162,9 @@ class PeerSender::Worker {
   const Lane lane_;
   PeerQueue& queue_;
   const std::chrono::milliseconds answer_timeout_;
-  std::string authority_;                  // host:port from the URL
-  std::optional<httplib::Client> client_;  // nullopt if the URL is invalid
+  std::string authority_;                              // host:port from the URL
+  std::optional<httplib::Client> client_;              // nullopt if the URL is invalid
+  httplib::Error error_ = httplib::Error::Connection;  // of the last request
   std::mutex mutex_;
   platform::Condition ended_;
   std::atomic<bool> is_ended_ = false;  // changed under mutex_
@@ -190,6 +214,16 @@ void PeerSender::retire() noexcept {
 
 bool PeerSender::is_ended() const noexcept {
   return std::all_of(workers_.begin(), workers_.end(), [](const auto& worker) { return worker->is_ended(); });
+}
+
+std::optional<Failure> PeerSender::error() const {
+  const std::lock_guard lock(error_mutex_);
+  return error_;
+}
+
+void PeerSender::set_error(std::optional<Failure> error) {
+  const std::lock_guard lock(error_mutex_);
+  error_ = std::move(error);
 }
 
 void PeerSender::experience(bool reached) {

@@ -61,18 +61,23 @@ class PeerSender {
   /// Accepts no more requests, and ends the threads after the requests in flight. Never blocks.
   void retire() noexcept;
   [[nodiscard]] bool is_ended() const noexcept;
+  /// Returns why requests have failed since the last reply, or nullopt.
+  [[nodiscard]] std::optional<Failure> error() const;
 
  private:
   class Worker;
 
   [[nodiscard]] PeerQueue& queue(Lane lane);
   void experience(bool reached);
+  void set_error(std::optional<Failure> error);
 
   const NodeId peer_;
   const std::string url_;
   PeerSenderHost& host_;
   std::mutex experience_mutex_;  // held during the call of the host, so that changes are reported in order
   bool is_reachable_ = true;     // guarded by experience_mutex_
+  mutable std::mutex error_mutex_;
+  std::optional<Failure> error_;  // guarded by error_mutex_
   PeerQueue control_{Lane::control, {}};
   PeerQueue reads_{Lane::reads, {}};
   PeerQueue bulk_{Lane::bulk, {}};

@@ -43,6 +43,7 @@ class JsonStorage final : public Storage {
   std::error_code write_memo(std::string_view memo) override;
   std::error_code tend() override;
   Result<std::uint64_t> free_bytes() override { return files_->free_bytes(folder_); }
+  bool lacks_inodes() override { return files_->lacks_inodes(folder_); }
   [[nodiscard]] std::uint64_t last_padding_bytes() const noexcept override { return padding_bytes_; }
   [[nodiscard]] std::string error_detail() const override;
   [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }

@@ -126,6 +126,11 @@ bool ThreadedProcess::is_stuck() const {
   return std::any_of(workers_.all().begin(), workers_.all().end(), [](const auto& each) { return each->is_stuck(); });
 }
 
+std::map<NodeId, Failure> ThreadedProcess::link_errors() {
+  const std::lock_guard lock(mutex_);
+  return tcp_ ? transport()->link_errors() : std::map<NodeId, Failure>();
+}
+
 std::vector<DiskSpace> ThreadedProcess::spaces() {
   std::vector<DiskSpace> known;
   const std::lock_guard lock(mutex_);

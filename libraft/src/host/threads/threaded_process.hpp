@@ -59,6 +59,7 @@ class ThreadedProcess final : public Process {
 
   [[nodiscard]] std::vector<std::string> stalled_logs() const { return log_watch_.stalled(); }
   [[nodiscard]] bool is_stuck() const;
+  [[nodiscard]] std::map<NodeId, Failure> link_errors();
   /// Returns the space of each folder that has groups.
   [[nodiscard]] std::vector<DiskSpace> spaces();
   /// These run the asynchronous calls of Placement. A restore reads its file, and must not hold the other calls up.

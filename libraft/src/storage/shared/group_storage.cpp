@@ -155,6 +155,7 @@ class GroupStorage final : public SegmentStorage, private WriteListener {
   Result<Scrubbed> scrub(std::size_t bytes) override;
   Result<Salvage*> salvage() override;
   Result<std::uint64_t> free_bytes() override;
+  bool lacks_inodes() override { return log_->lacks_inodes(); }
   Result<bool> reclaim() override;
 
  private:

@@ -128,6 +128,7 @@ Result<std::uint64_t> OpenLog::measure() {
   auto free = directory_.files().free_bytes(directory_.path());
   const bool is_short = free && *free / kFilesInFreeSpace < journal_.segment_bytes();
   cleaner_.set_short_of_space(is_short);
+  lacks_inodes_ = directory_.files().lacks_inodes(directory_.path());
   cached_for_ = is_short ? 0 : newest_segment();
   if (is_short) {
     journal_.retired().remove_surplus();

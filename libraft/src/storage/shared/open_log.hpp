@@ -97,6 +97,7 @@ class OpenLog {
   [[nodiscard]] Expected<> tend(Seen& seen);
   [[nodiscard]] Expected<Scrubbed> scrub(Seen& seen, std::size_t bytes);
   [[nodiscard]] Result<std::uint64_t> free_bytes(Seen& seen);
+  [[nodiscard]] bool lacks_inodes() const { return lacks_inodes_; }
   [[nodiscard]] Result<bool> reclaim(Seen& seen);
 
   [[nodiscard]] Faults& faults() { return faults_; }
@@ -135,6 +136,7 @@ class OpenLog {
   std::atomic<std::size_t> claims_{0};
   /// `free_bytes_` holds until the log leaves this segment. Zero while space is short, because each byte counts then.
   std::atomic<std::uint64_t> cached_for_{0};
+  std::atomic<bool> lacks_inodes_{false};
 
   std::mutex scrub_mutex_;  // guards scrub_
   LogScrub scrub_;

@@ -55,6 +55,7 @@ class WalStorage final : public SegmentStorage {
   Result<Scrubbed> scrub(std::size_t bytes) override;
   Result<Salvage*> salvage() override;
   Result<std::uint64_t> free_bytes() override;
+  bool lacks_inodes() override { return directory_.files().lacks_inodes(directory_.path()); }
   Result<bool> reclaim() override;
   [[nodiscard]] std::uint64_t last_padding_bytes() const noexcept override { return padding_bytes_; }
 

@@ -17,7 +17,9 @@
 #include <array>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
@@ -39,6 +41,24 @@ class Multiplexer {
   ~Multiplexer() = default;
 };
 
+/// The answer of Transport::link_errors. Thread-safe.
+class LinkErrors {
+ public:
+  /// Returns true if the node had no error before.
+  bool set(NodeId node, std::optional<Failure> error) {
+    const std::lock_guard lock(mutex_);
+    return error ? errors_.insert_or_assign(node, *std::move(error)).second : errors_.erase(node) == 0;
+  }
+  [[nodiscard]] std::map<NodeId, Failure> all() const {
+    const std::lock_guard lock(mutex_);
+    return errors_;
+  }
+
+ private:
+  mutable std::mutex mutex_;
+  std::map<NodeId, Failure> errors_;  // by mutex_
+};
+
 /// What the parts of a running transport share. All of them run on the executor.
 struct Shared {
   threads::ThreadPool& pool;
@@ -50,6 +70,8 @@ struct Shared {
   std::shared_ptr<void> in_use;  ///< everything that uses this object has a copy; gone when the transport has ended
   Multiplexer* multiplexer = nullptr;       ///< only in a shared endpoint
   std::shared_ptr<Visitors> visitors = {};  ///< of its Port
+  std::shared_ptr<LinkErrors> link_errors = std::make_shared<LinkErrors>();
+  std::string loopback = {};  ///< the address of the Port, if a name has led to a loopback address
 
   /// Calls `part`, and logs what it throws.
   template <class Part>

@@ -39,6 +39,7 @@ Expected<> Engine::open(Port& port) {
 
 void Engine::open_beside(const Engine& other) {
   shared_.streams = other.shared_.streams;
+  shared_.link_errors = other.shared_.link_errors;
   begin_use();
 }
 

@@ -26,6 +26,7 @@ class Engine {
 
   [[nodiscard]] Shared& shared() { return shared_; }
   [[nodiscard]] const Streams& streams() const { return *shared_.streams; }
+  [[nodiscard]] const LinkErrors& link_errors() const { return *shared_.link_errors; }
 
   /// Loads the certificates and opens `port`.
   [[nodiscard]] Expected<> open(Port& port);

@@ -1,6 +1,8 @@
 #include "transport/tcp/link.hpp"
 #include "base/peer_address.hpp"
 
+#include <libraft/problem.hpp>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -87,6 +89,13 @@ void Link::connect(std::vector<Tcp::endpoint> endpoints) {
   if (endpoints.empty()) {
     return connection_->end(
         {"messages to another machine need TLS. Set `tls`, or `allow_insecure` if the network is trusted", true});
+  }
+  if (!shared_.loopback.empty() && !platform::is_loopback(endpoints.front().address())) {
+    const auto cause = fmt::format("listens where no other machine reaches it: {} resolves to the loopback address {}",
+                                   shared_.options.listen, shared_.loopback);
+    if (shared_.link_errors->set(shared_.self.node, Failure{errc::invalid_options, cause}))
+      shared_.sink.log(LogLevel::warning,
+                       fmt::format("this node {}. {}", cause, guide_to(ProblemKind::loopback).advice));
   }
   phase_ = Phase::connecting;
   race_ = std::make_shared<ConnectRace>(shared_.executor, in_use_, std::move(endpoints));

@@ -1,5 +1,6 @@
 #include "transport/tcp/peer_links.hpp"
 
+#include "base/peer_address.hpp"
 #include "codec/previous_wire.hpp"
 
 #include <fmt/format.h>
@@ -39,6 +40,7 @@ PeerLinks::PeerLinks(Shared& shared, const Peer& peer, std::function<void(PeerEv
 
 PeerLinks::~PeerLinks() {
   shared_.visitors->forget_member(peer_.id);
+  shared_.link_errors->set(peer_.id, std::nullopt);
   urgent_->stop();
   bulk_->stop();
 }
@@ -55,11 +57,14 @@ void PeerLinks::hurry() {
 void PeerLinks::on_link_open() {
   if (!urgent_->connection().is_open() || !bulk_->connection().is_open()) return;
   opened_ = std::chrono::steady_clock::now();
+  shared_.link_errors->set(peer_.id, std::nullopt);
   if (std::exchange(is_reachable_, true) != true) report_(PeerEvent::reachable);
   if (outage_ && !std::exchange(outage_->is_over, true)) log(LogLevel::info, "can be reached now");
 }
 
 void PeerLinks::on_link_failed(const Problem& problem) {
+  shared_.link_errors->set(peer_.id, Failure{problem.is_stranger ? errc::identity_mismatch : errc::io_error,
+                                             fmt::format("{}: {}", base::without_name(peer_.address), problem.text)});
   if (std::exchange(is_reachable_, false) != false) report_(PeerEvent::unreachable);
   const bool has_lasted = std::chrono::steady_clock::now() - opened_ >= kLasting;
   if (outage_ && outage_->is_over && has_lasted) outage_.reset();

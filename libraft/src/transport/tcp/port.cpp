@@ -78,6 +78,8 @@ Expected<> Port::listen() {
                               "`allow_insecure` if everyone in the network is trusted, or listen on 127.0.0.1",
                               listen));
   }
+  if (platform::is_loopback(endpoint.address()) && address->host != endpoint.address().to_string())
+    shared_.loopback = endpoint.address().to_string();
   acceptor_.open(endpoint.protocol(), error);
   if (!error) platform::keep_from_children(acceptor_.native_handle());
   if (!error) platform::allow_rebinding(acceptor_.native_handle());

@@ -29,7 +29,7 @@ class RunningTransport {
   [[nodiscard]] Expected<> start() {
     return engine_.open(network_.port()).transform([this] { engine_.accept(network_.port()); });
   }
-  [[nodiscard]] const transport::Streams& streams() const { return engine_.streams(); }
+  [[nodiscard]] const transport::Engine& engine() const { return engine_; }
 
   void set_peers(std::span<const Peer> peers) {
     const std::lock_guard lock(mutex_);
@@ -122,7 +122,10 @@ class TcpTransport final : public Transport {
   [[nodiscard]] std::string error_detail() const override { return problem_; }
   [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
   [[nodiscard]] std::optional<std::chrono::system_clock::time_point> certificate_expiry() const override {
-    return running_ ? running_->streams().expiry() : std::nullopt;
+    return running_ ? running_->engine().streams().expiry() : std::nullopt;
+  }
+  [[nodiscard]] std::map<NodeId, Failure> link_errors() const override {
+    return running_ ? running_->engine().link_errors().all() : std::map<NodeId, Failure>();
   }
 
  private:

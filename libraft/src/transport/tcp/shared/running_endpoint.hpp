@@ -36,7 +36,7 @@ class RunningEndpoint {
   /// Opens the port. If that fails, `problem` says what to do.
   [[nodiscard]] Expected<> start();
   [[nodiscard]] const Identity& self() const { return self_; }
-  [[nodiscard]] const Streams& streams() const { return shards_.front()->engine().streams(); }
+  [[nodiscard]] const Engine& engine() const { return shards_.front()->engine(); }
 
   /// Returns nullopt if the group runs already. Any number is valid for `worker`.
   [[nodiscard]] std::optional<Ticket> start_group(GroupId group, MessageSink& sink, std::size_t worker);

@@ -71,7 +71,11 @@ class TransportOfGroup final : public Transport {
   [[nodiscard]] std::string error_detail() const override { return problem_; }
   [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
   [[nodiscard]] std::optional<std::chrono::system_clock::time_point> certificate_expiry() const override {
-    return ticket_ ? endpoint().streams().expiry() : std::nullopt;
+    return ticket_ ? endpoint().engine().streams().expiry() : std::nullopt;
+  }
+  /// Those of the whole endpoint. Any thread may ask, also without a start.
+  [[nodiscard]] std::map<NodeId, Failure> link_errors() const override {
+    return hub_->running != nullptr ? endpoint().engine().link_errors().all() : std::map<NodeId, Failure>();
   }
 
  private:
