@@ -53,7 +53,7 @@ BEGIN {
   # Examples use public headers only, like any user.
   allow("example", "data interface format protocol codec node host storage transport http readable admin testkit own asio fmt xxhash httplib rapidjson system other")
 
-  split("bytes configuration divergence entry error export feed identity message options result status tls types versions", names, " ")
+  split("bytes configuration divergence entry error export feed identity message moves options problem result status tls types versions", names, " ")
   for (i in names) group_of_header[names[i]] = "data"
   split("transport storage salvage backup file_system state_machine components logger observer leader_job", names, " ")
   for (i in names) group_of_header[names[i]] = "interface"
@@ -122,7 +122,7 @@ function group_of(target, quote,   dir) {
     if (target ~ /^host\/threads\//) return "src:host_threads"
     if (dir == "json") return "src:http"
     if (dir ~ /^(http_transport|json_storage|schema)$/) return "src:readable"
-    return "src:" (layer == "src:testkit" && dir ~ /^(checks|conformance|disk|large|linearizability|placed|run|simulation|specification)$/ ? "testkit" : dir)
+    return "src:" (layer == "src:testkit" && dir ~ /^(checks|conformance|disk|linearizability|placed|run|simulation|specification)$/ ? "testkit" : dir)
   }
   if (target ~ /^libraft\//) return header_group(substr(target, 9))
   if (target ~ /^asio(\/|\.hpp)/) return "asio"

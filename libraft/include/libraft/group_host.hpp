@@ -7,6 +7,7 @@
 #include <libraft/logger.hpp>
 #include <libraft/observer.hpp>
 #include <libraft/placement.hpp>
+#include <libraft/problem.hpp>
 #include <libraft/raft_node.hpp>
 #include <libraft/result.hpp>
 #include <libraft/state_machine.hpp>
@@ -118,9 +119,10 @@ struct HostSetup {
   /// replica from this host, and again after an exception or a crash. So does GroupHost::discard_set_aside. A state in
   /// memory needs none.
   std::function<void(GroupId)> delete_state = {};
-  /// If a host has been silent for this long, the Placement gives its groups new voters on the other hosts. When it has
-  /// been back for as long, a rebalance begins. It also replaces a single replica that has been of no use to its leader
-  /// for this long, as on a failed disk. Choose more than a reboot takes, and the same value on all hosts.
+  /// If a host or a single replica has failed for this much longer than it has served, the Placement gives its groups
+  /// new voters on other hosts. Steady progress with the start of its groups pauses that clock, and no restart resets
+  /// it. When the host has been back for as long, a rebalance begins. Choose more than a reboot takes, and the same value
+  /// on all hosts.
   ///
   /// By default, only Placement::remove_host replaces a host.
   std::optional<Duration> replace_after = {};
@@ -178,15 +180,16 @@ struct HostSummary {
   std::string rival = {};
   /// True while this host keeps routed requests from its own replicas, because they may not be those of the cluster.
   bool is_contradicted = false;
-  /// The unhealthy groups whose problem is with another host, such as a follower that does not answer, by that host.
-  std::map<NodeId, std::size_t> unhealthy_because_of = {};
-  std::map<NodeId, FollowerSummary> followers = {};    ///< of the groups that this host leads
-  std::map<Impairment, std::size_t> impairments = {};  ///< the number of groups with each impairment that occurs
-  std::size_t repairing = 0;                           ///< groups with a Status::repair
-  std::size_t abstaining = 0;                          ///< groups with a Status::abstention, if this node is a voter
-  std::size_t divergences = 0;                         ///< the elements of Status::divergences of all groups
-  std::uint64_t entries_to_apply = 0;                  ///< committed entries that are not applied yet
-  /// The space of the folder with the least room for its reserve; nullopt if no group has measured any.
+  /// What is wrong with the host and its groups. Groups with the same kind of problem on the same member share one.
+  std::vector<Problem> problems = {};
+  std::map<NodeId, FollowerSummary> followers = {};  ///< of the groups that this host leads
+  std::optional<Versions> versions = {};             ///< the lowest ones of its groups; nullopt if none has a log
+  /// The Status::own_versions of its groups.
+  MemberVersions own_versions = {{kNewestClusterVersion}, kNewestClusterVersion};
+  std::size_t divergences = 0;         ///< the elements of Status::divergences of all groups
+  std::uint64_t entries_to_apply = 0;  ///< committed entries that are not applied yet
+  /// The space of the folder with the least room for its reserve, but the `data_bytes` of all folders; nullopt if no
+  /// group has measured any.
   std::optional<DiskSpace> space = {};
   std::vector<NodeId> placement_voters = {};  ///< of the placement group, ascending; empty if this host has none
   /// The leader of the placement group. While no host knows one, the calls of Placement wait.
@@ -200,10 +203,13 @@ struct HostSummary {
   /// The number of groups that have each host in Status::awaited_voters. The placement group counts too.
   std::map<NodeId, std::size_t> awaited_voters = {};
   std::string address_mismatch = {};  ///< the Status::address_mismatch of any group, or of the placement group
+  /// Why the host cannot make its replicas agree with the Placement, such as a callback that throws. Mostly empty.
+  std::string placement_problem = {};
+  bool is_held_up = false;  ///< true if the cause is a callback of HostSetup, or a disk, that does not return
 };
 
 /// A replica that has had to stop, but may have acknowledged writes that no other one has. The host keeps it until you
-/// discard it. See GroupHost::set_aside.
+/// discard it, or until it is redundant and the volume is more than half full. See GroupHost::set_aside.
 struct SetAsideReplica {
   std::string id;           ///< names it on this host, such as "46-9f3a01c2"; letters, digits and hyphens
   GroupId group;            ///< zero for the placement group, and for a whole log that could not be opened

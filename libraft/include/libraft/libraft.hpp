@@ -15,6 +15,7 @@
 #include <libraft/observer.hpp>
 #include <libraft/options.hpp>
 #include <libraft/ordered_client.hpp>
+#include <libraft/problem.hpp>
 #include <libraft/raft_node.hpp>
 #include <libraft/result.hpp>
 #include <libraft/snapshot_scanner.hpp>

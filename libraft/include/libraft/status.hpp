@@ -13,6 +13,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -72,9 +73,20 @@ enum class Availability {
 /// The space on the volume of a storage.
 struct DiskSpace {
   std::uint64_t free_bytes = 0;     ///< as Storage::free_bytes last reported it; 0 while a write waits for space
-  std::uint64_t reserve_bytes = 0;  ///< the part of it that the node keeps for its next snapshot
+  std::uint64_t reserve_bytes = 0;  ///< the room that the node wants for its next snapshot, and some slack
+  std::uint64_t data_bytes = 0;     ///< the size of the log and the newest snapshot, without a DurableState
+  bool is_low = false;              ///< true if even after a snapshot, less than twice the reserve would be free
+  bool lacks_inodes = false;        ///< see Storage::lacks_inodes
 
   friend bool operator==(const DiskSpace&, const DiskSpace&) = default;
+};
+
+/// How far long work is. The name of the field that has this type tells the unit.
+struct WorkProgress {
+  std::uint64_t done = 0;   ///< so far
+  std::uint64_t total = 0;  ///< in all; zero if unknown
+
+  friend bool operator==(const WorkProgress&, const WorkProgress&) = default;
 };
 
 /// The progress of one follower, as its leader sees it.
@@ -103,6 +115,7 @@ struct PeerProgress {
   NodeId relayed_by = {};                            ///< the member that passes its messages on; mostly zero
   Duration election_timeout = {};                    ///< that of the follower; zero if unknown
   Duration heartbeat_interval = {};                  ///< that of the follower; zero if unknown
+  WorkProgress snapshot_bytes = {};                  ///< what the follower has stored in the state `snapshot`
 
   friend bool operator==(const PeerProgress&, const PeerProgress&) = default;
 };
@@ -179,6 +192,10 @@ struct Status {
   /// Sentences that say what to do, while the node runs at a new address that the cluster has not accepted. It may be a
   /// copy, so it calls no member at a stored address. Mostly empty.
   std::string address_mismatch = {};
+  std::map<NodeId, Failure> link_errors = {};  ///< see Transport::link_errors
+  /// The snapshot that this node saves now, or the checkpoint that it reads; mostly zero. The total of a snapshot is an
+  /// estimate: the size of the last one that the node has saved since its start.
+  WorkProgress saving_bytes = {};
 };
 
 /// Returns how many more voters may stop or fail while the cluster keeps serving. Pass the status of the leader; for

@@ -4,24 +4,36 @@
 #include "node/driver.hpp"
 #include "protocol/recovery/repair_plan.hpp"
 
+#include <tuple>
 #include <utility>
 
 namespace libraft::node {
 
 void StatusBoard::note_life(Life life, const Driver* driver, const Metrics& metrics) {
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   life_ = std::move(life);
   metrics_ = metrics;
-  if (driver == nullptr) return;
-  members_ = driver->core().configuration();  // the id of their entry does not tell those of two cores apart
-  round_.revision = 0;
-  note(*driver);
+  if (driver != nullptr) {
+    members_ = driver->core().configuration();  // the id of their entry does not tell those of two cores apart
+    round_.revision = 0;
+    note(*driver);
+  }
+  lock.unlock();
+  if (on_change_) on_change_();
 }
 
 void StatusBoard::note_round(const Driver& driver, const Metrics& metrics) {
-  const std::lock_guard lock(mutex_);
+  const auto watched = [this] {
+    const bool leads = core_.role == Role::leader && core_.commit != LogIndex{};
+    return std::tuple(core_.is_removed, leads, leads && core_.commit >= members_.at.index ? members_.at : LogId{});
+  };
+  std::unique_lock lock(mutex_);
+  const auto before = watched();
   metrics_ = metrics;
   note(driver);
+  const bool has_changed = watched() != before;
+  lock.unlock();
+  if (has_changed && on_change_) on_change_();
 }
 
 void StatusBoard::note_repair(std::string repair, const protocol::RepairPlan* plan, const Metrics& metrics) {
@@ -85,6 +97,7 @@ Status StatusBoard::status() const {
     if (!core_.leader) status.awaited_voters = round_.awaited_voters;
     status.founding_risk = round_.founding_risk;
     status.stranger = round_.stranger;
+    status.link_errors = round_.link_errors;
     status.address_mismatch = round_.address_mismatch;
     status.clock_error = round_.clock_error;
     if (core_.role == Role::leader) status.option_differences = round_.option_differences;

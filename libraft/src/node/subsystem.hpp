@@ -90,6 +90,7 @@ struct RoundStatus {
   std::vector<Divergence> divergences;
   std::string founding_risk;
   std::optional<NodeId> stranger;
+  std::map<NodeId, Failure> link_errors;
   std::chrono::seconds clock_error = {};
   std::vector<OptionDifference> option_differences;
   bool is_quiescent = false;

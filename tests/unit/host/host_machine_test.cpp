@@ -125,7 +125,7 @@ TEST_CASE_METHOD(HostCluster, "a host starts on a full volume, and its groups wa
   const auto require_wait = [&](const GroupHost& host) {
     const std::vector<UnhealthyGroup> waiting = host.unhealthy();
     REQUIRE(waiting.size() == kGroups);
-    for (const UnhealthyGroup& each : waiting) CHECK(each.problem == "it waits for space on its volume");
+    for (const UnhealthyGroup& each : waiting) CHECK(each.problem == "it waits: its volume is full");
   };
   const auto make_room = [&](const GroupHost& host, const std::string& count) {
     files.set_bytes_max(testkit::FaultFileSystem::kUnlimited);

@@ -46,6 +46,7 @@ TEST_CASE("groups prefer their voters in turn, unless the user chooses") {
 TEST_CASE("a summary charges each problem to the host that causes it") {
   Status leader;
   leader.identity.node = {1};
+  leader.identity.group = {7};
   leader.state = NodeState::running;
   leader.role = Role::leader;
   leader.leader = NodeId{1};
@@ -60,6 +61,11 @@ TEST_CASE("a summary charges each problem to the host that causes it") {
     change(status);
     hosting::add_status(status, summary);
   };
+  const auto groups_with = [&summary](ProblemKind kind, std::uint64_t host) {
+    const auto is_it = [&](const Problem& problem) { return problem.kind == kind && problem.member.value == host; };
+    const auto found = std::ranges::find_if(summary.problems, is_it);
+    return found == summary.problems.end() ? 0 : found->groups;
+  };
   add([](Status& it) { it.commit = {7}; });
   add([](Status& it) { it.progress[1].availability = Availability::silent; });
   add([](Status& it) {
@@ -72,7 +78,8 @@ TEST_CASE("a summary charges each problem to the host that causes it") {
     it.silent = {{3}};
   });
   CHECK(summary.unhealthy == 3);
-  CHECK(summary.unhealthy_because_of == std::map<NodeId, std::size_t>{{{2}, 1}, {{3}, 2}});
+  CHECK(groups_with(ProblemKind::relayed, 2) == 1);
+  CHECK(groups_with(ProblemKind::unreachable, 3) == 2);
   CHECK(summary.followers == std::map<NodeId, FollowerSummary>{
                                  {{2}, {.relayed = 1}}, {{3}, {.silent = 1, .behind = 1}}, {{4}, FollowerSummary()}});
   CHECK(summary.entries_to_apply == 7);
@@ -86,9 +93,10 @@ TEST_CASE("a summary charges each problem to the host that causes it") {
   });
   add([](Status& it) { it.divergences.resize(2); });
   CHECK(summary.unhealthy == 8);
-  CHECK(summary.unhealthy_because_of.size() == 2);
-  CHECK(summary.impairments == std::map<Impairment, std::size_t>{{Impairment::no_space, 1}});
-  CHECK(std::vector{summary.repairing, summary.abstaining, summary.divergences} == std::vector<std::size_t>{1, 1, 2});
+  for (const ProblemKind kind : {ProblemKind::no_space, ProblemKind::repairing, ProblemKind::abstains})
+    CHECK(groups_with(kind, 1) == 1);
+  CHECK(groups_with(ProblemKind::catching_up, 4) == 1);
+  CHECK(summary.divergences == 2);
 }
 
 TEST_CASE("a summary has the largest error of the clock, and each difference of options once") {
@@ -108,9 +116,9 @@ TEST_CASE("a summary has the largest error of the clock, and each difference of 
 
 TEST_CASE("a summary has the space of the folder with the least room for its reserve") {
   HostSummary summary;
-  for (const DiskSpace& space : {DiskSpace{100, 10}, DiskSpace{900, 300}, DiskSpace{50, 0}})
+  for (const DiskSpace& space : {DiskSpace{100, 10, 1}, DiskSpace{900, 300, 2}, DiskSpace{50, 0, 4}})
     hosting::add_space(space, summary);
-  CHECK(summary.space == DiskSpace{900, 300});
+  CHECK(summary.space == DiskSpace{900, 300, 7});
 }
 
 TEST_CASE("the caches of all groups fit into the budget") {

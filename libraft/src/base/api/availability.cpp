@@ -50,28 +50,6 @@ std::string_view to_string(Availability availability) {
   return "unknown";
 }
 
-std::string_view base::in_words(Availability availability) {
-  switch (availability) {
-    case Availability::available:
-      return "is available";
-    case Availability::relayed:
-      return "answers only through another member";
-    case Availability::applying:
-      return "has yet to apply its log";
-    case Availability::catching_up:
-      return "lags";
-    case Availability::impaired:
-      return "is impaired";
-    case Availability::too_old:
-      return "is too old for the cluster";
-    case Availability::stopping:
-      return "is stopping";
-    case Availability::silent:
-      return "does not answer";
-  }
-  return {};
-}
-
 std::string to_string(const OptionDifference& difference) {
   return "has " + difference.option + " = " + difference.value + ", but its leader has " + difference.leader_value;
 }

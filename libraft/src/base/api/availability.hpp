@@ -1,11 +1,10 @@
-// How many voters a leader can count on, and why not on the others. core/availability.hpp judges each one.
+// How many voters a leader can count on. core/availability.hpp judges each one.
 #pragma once
 
 #include <libraft/export.hpp>
 #include <libraft/status.hpp>
 
 #include <cstddef>
-#include <string_view>
 #include <vector>
 
 namespace libraft::base {
@@ -16,7 +15,5 @@ namespace libraft::base {
 }
 /// Returns how many of `voters` are available, including the leader. `leader` is its status.
 [[nodiscard]] LIBRAFT_EXPORT std::size_t count_available(const Status& leader, const std::vector<Peer>& voters);
-/// Returns the end of a sentence that begins with the name of a follower, such as "does not answer".
-[[nodiscard]] LIBRAFT_EXPORT std::string_view in_words(Availability availability);
 
 }  // namespace libraft::base

@@ -4,7 +4,6 @@
 #include "node/request.hpp"
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 
 namespace libraft::node {
@@ -14,10 +13,6 @@ constexpr int kSnapshotRetryTimeouts = 30;
 
 Duration busy_for(TimePoint since, TimePoint now) {
   return since < now ? now - since : Duration{};
-}
-
-double in_seconds(Duration duration) {
-  return std::chrono::duration<double>(duration).count();
 }
 
 }  // namespace
@@ -51,47 +46,19 @@ bool HealthWatch::update(const Activity& lanes, TimePoint now) {
     health.is_lasting = machine >= options_.apply_stall_max;
   }
   if (health == health_) return false;
-  const Impairment was_reported = reported();
-  is_restore_waiting_ = lanes.is_restore_waiting;
-  report(std::exchange(health_, health), was_reported);
+  if (health.trailing_bytes_max && !health_.trailing_bytes_max) reporter_.marks().hit(Mark::space_short);
+  health_ = health;
+  const bool waits = lanes.is_restore_waiting && health.impairment == Impairment::stalled_state_machine;
+  if (!std::exchange(waits_for_restore_, waits) && waits) {
+    reporter_.log(LogLevel::warning,
+                  "a snapshot waits to be restored, because other groups use all of restores_max. The node resumes by "
+                  "itself");
+  }
   return true;
 }
 
 Impairment HealthWatch::reported() const {
   return health_.impairment == Impairment::no_space && !health_.is_lasting ? Impairment::none : health_.impairment;
-}
-
-void HealthWatch::report(const Health& before, Impairment was_reported) {
-  if (health_.trailing_bytes_max && !before.trailing_bytes_max) reporter_.marks().hit(Mark::space_short);
-  if (reported() == was_reported) return;
-  switch (reported()) {
-    case Impairment::stalled_disk:
-      return reporter_.log(LogLevel::warning, "a call of the storage has not returned for {} s. Check the disk",
-                           in_seconds(options_.disk_stall_max / 2));
-    case Impairment::stalled_state_machine:
-      if (is_restore_waiting_) {
-        return reporter_.log(LogLevel::warning,
-                             "a snapshot has waited for {} s to be restored, because other groups use all of "
-                             "restores_max. The node resumes by itself",
-                             in_seconds(options_.apply_stall_max / 2));
-      }
-      return reporter_.log(LogLevel::warning,
-                           "a call of the state machine has not returned for {} s. If it needs this long, raise "
-                           "apply_stall_max. If it hangs, restart the node",
-                           in_seconds(options_.apply_stall_max / 2));
-    case Impairment::no_space:
-      if (const auto& space = space_.space(); space_.is_exhausted()) {
-        return reporter_.log(
-            LogLevel::error,
-            "the volume has no room for more commands: {} bytes are free, and the node needs a "
-            "reserve of {}. Enlarge the volume or remove other files from it. The node resumes by itself",
-            space->free_bytes, space->reserve_bytes);
-      }
-      return;  // the write or the restore that found no space is logged
-    case Impairment::none:
-    case Impairment::stalled_replication:
-      return reporter_.log(LogLevel::info, "this node is no longer impaired ({})", to_string(was_reported));
-  }
 }
 
 SpaceUsage usage_of(const Core& core) {

@@ -1,4 +1,4 @@
-// HealthWatch: finds out whether the lanes and the volume let this node do its job, and logs each change.
+// HealthWatch: finds out whether the lanes and the volume let this node do its job.
 #pragma once
 
 #include "node/event_sink.hpp"
@@ -27,16 +27,16 @@ class HealthWatch {
   [[nodiscard]] const Health& health() const { return health_; }
   /// Returns Status::impairment, without the part that the core detects.
   [[nodiscard]] Impairment reported() const;
+  /// Returns true if the state machine counts as stalled only because a restore waits for its permit.
+  [[nodiscard]] bool waits_for_restore() const { return waits_for_restore_; }
 
  private:
-  void report(const Health& before, Impairment was_reported);
-
   const NodeOptions& options_;
   Reporter& reporter_;
   SpaceWatch space_;
   std::optional<TimePoint> full_since_;
   Health health_;
-  bool is_restore_waiting_ = false;
+  bool waits_for_restore_ = false;
   bool is_stopping_ = false;
 };
 

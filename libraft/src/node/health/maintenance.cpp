@@ -104,6 +104,7 @@ void Maintenance::write_metadata() {
 std::optional<std::uint64_t> Maintenance::free_bytes() {
   if (!parts_.on_measured) return std::nullopt;
   const auto free = storage_.free_bytes();
+  lacks_inodes_ = storage_.lacks_inodes();
   return free ? std::optional(*free) : std::nullopt;
 }
 

@@ -11,6 +11,7 @@
 #include <libraft/options.hpp>
 #include <libraft/storage.hpp>
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -40,6 +41,7 @@ class Maintenance {
   void store(Bytes metadata);
   /// Measures the free space before the regular time.
   void measure();
+  [[nodiscard]] bool lacks_inodes() const { return lacks_inodes_; }
   /// Begins the first pass without a pause, and keeps its speed in sleep, because the start has not verified the data.
   void scrub_at_once();
 
@@ -90,9 +92,10 @@ class Maintenance {
   Bytes metadata_;
   bool is_metadata_stored_ = true;  // or on its way
   unsigned tends_due_ = 0;
-  bool may_have_retired_ = true;  // the storage may have files to free
-  bool is_unverified_ = false;    // until the pass of scrub_at_once() is complete
-  bool is_in_pass_ = false;       // so `scrub_at_` follows from the speed
+  bool may_have_retired_ = true;            // the storage may have files to free
+  bool is_unverified_ = false;              // until the pass of scrub_at_once() is complete
+  bool is_in_pass_ = false;                 // so `scrub_at_` follows from the speed
+  std::atomic<bool> lacks_inodes_ = false;  // the storage lane measures it
   TimePoint last_at_;
   TimePoint next_at_;
   TimePoint scrub_at_;

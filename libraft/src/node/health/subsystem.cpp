@@ -25,9 +25,7 @@ HealthSubsystem::HealthSubsystem(const Services& node)
            [this] {
              if (share_) share_->alert_all(node_.runtime.now());
            }}),
-      peers_(node.protocol.self().node, kSilentElectionTimeouts * node.options.core.election_timeout, node.reporter),
-      versions_(node.versions.announced, node.reporter),
-      options_(node.reporter) {}
+      peers_(node.protocol.self().node, kSilentElectionTimeouts * node.options.core.election_timeout, node.reporter) {}
 
 void HealthSubsystem::begin() {
   watch_members();
@@ -69,16 +67,20 @@ void HealthSubsystem::on_notice(Notice& notice) {
 }
 
 void HealthSubsystem::on_time(TimePoint now) {
-  const std::vector<PeerProgress> followers = node_.core.progress();
-  versions_.on_time(node_.core.committed_configuration().value.versions, followers);
-  watch_options(now, followers);
+  std::vector<PeerProgress> followers = node_.core.progress();
+  watch_options(followers);
   peers_.on_time(core::awake_time(node_.core, now), node_.status, node_.protocol.addresses().in_use());
   report_lost_peers(now);
-  watch_bootstrap(now);
   if (now >= stranger_until_) stranger_.reset();
   maintenance_.on_time(now);
   update_health();
-  if (has_transport_) certificate_expiry_ = node_.transport.certificate_expiry();
+  log_problems(now, std::move(followers));
+  if (!has_transport_) return;
+  certificate_expiry_ = node_.transport.certificate_expiry();
+  link_errors_ = node_.transport.link_errors();
+  // A shared endpoint also knows the peers of other groups.
+  std::erase_if(link_errors_,
+                [this](const auto& link) { return !core::is_member(node_.protocol.addresses().in_use(), link.first); });
 }
 
 TimePoint HealthSubsystem::next_deadline() const {
@@ -98,7 +100,8 @@ void HealthSubsystem::describe(RoundStatus& status) const {
   status.impairment = is_stalled ? Impairment::stalled_replication : own;
   status.space = health_.space().space();
   status.stranger = stranger_;
-  if (status.option_differences != options_.differences()) status.option_differences = options_.differences();
+  if (status.option_differences != option_differences_) status.option_differences = option_differences_;
+  status.link_errors = link_errors_;
   status.certificate_expiry = certificate_expiry_;
 }
 
@@ -149,6 +152,7 @@ SpaceUsage HealthSubsystem::usage() const {
   const Activity activity = node_.events.activity();
   SpaceUsage usage = usage_of(node_.core);
   usage.unwritten = activity.unwritten_bytes;
+  usage.lacks_inodes = maintenance_.lacks_inodes();
   // The storage gets no received snapshot of a DurableState, and the next one of its own is a placeholder.
   usage.has_durable_state = node_.machine.area() != nullptr;
   if (usage.has_durable_state) usage.incoming = 0;
@@ -181,17 +185,32 @@ void HealthSubsystem::watch_peers(const Step& step) {
   }
 }
 
-void HealthSubsystem::watch_options(TimePoint now, const std::vector<PeerProgress>& followers) {
-  options_.update(now, node_.protocol.profiles().differences(node_.options, followers));
+void HealthSubsystem::watch_options(const std::vector<PeerProgress>& followers) {
+  option_differences_ = node_.protocol.profiles().differences(node_.options, followers);
 }
 
-void HealthSubsystem::watch_bootstrap(TimePoint now) {
-  if (node_.status.log_last != LogId{} || now - begun_ < kSilentElectionTimeouts * node_.options.core.election_timeout)
-    return;
-  std::vector<NodeId> missing = node_.protocol.missing_first_voters();
-  if (missing.empty() || missing == missing_) return;
-  missing_ = std::move(missing);
-  node_.reporter.log(LogLevel::warning, "{}", bootstrap_wait(missing_));
+/// Leaves out what is logged where it happens.
+void HealthSubsystem::log_problems(TimePoint now, std::vector<PeerProgress> followers) {
+  Status seen;
+  seen.identity.node = node_.protocol.self().node;
+  seen.state = NodeState::running;
+  seen.role = Role::leader;
+  seen.leader = seen.identity.node;
+  seen.versions = seen.configuration.versions = node_.core.committed_configuration().value.versions;
+  if (std::exchange(versions_, seen.versions) != seen.versions) {
+    node_.reporter.log(LogLevel::info, "the cluster has version {} and state machine version {}", seen.versions.cluster,
+                       seen.versions.state_machine);
+  }
+  seen.own_versions = node_.versions.announced;
+  if (!health_.waits_for_restore()) seen.impairment = health_.reported();
+  seen.space = health_.space().space();
+  seen.option_differences = option_differences_;
+  if (node_.status.log_last == LogId{}) seen.abstention = bootstrap_wait(node_.protocol.missing_first_voters());
+  for (PeerProgress& follower : seen.progress = std::move(followers)) {
+    follower.availability = Availability::available;
+    follower.relayed_by = {};
+  }
+  log_.update(now, seen.identity.node, problems_of(seen, {}, {}), node_.reporter);
 }
 
 void HealthSubsystem::report_lost_peers(TimePoint now) {

@@ -3,13 +3,13 @@
 
 #include "node/health/health_watch.hpp"
 #include "node/health/maintenance.hpp"
-#include "node/health/option_watch.hpp"
 #include "node/health/peer_watch.hpp"
+#include "node/health/problem_log.hpp"
 #include "node/health/round_trips.hpp"
-#include "node/health/version_watch.hpp"
 #include "node/subsystem.hpp"
 
 #include <chrono>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -26,8 +26,7 @@ class HealthSubsystem : public Subsystem {
   void on_action(protocol::Action& action) {
     if (auto* metadata = std::get_if<protocol::StoreMetadata>(&action)) maintenance_.store(std::move(metadata->bytes));
     if (const auto* met = std::get_if<protocol::StrangerMet>(&action)) on_stranger(*met);
-    if (std::holds_alternative<protocol::OptionsReported>(action))
-      watch_options(node_.runtime.now(), node_.core.progress());
+    if (std::holds_alternative<protocol::OptionsReported>(action)) watch_options(node_.core.progress());
   }
   void on_notice(Notice& notice);
   void on_time(TimePoint now);
@@ -49,9 +48,9 @@ class HealthSubsystem : public Subsystem {
   void watch_peers(const Step& step);
   void report_lost_peers(TimePoint now);
   void watch_members();
-  void watch_bootstrap(TimePoint now);
+  void log_problems(TimePoint now, std::vector<PeerProgress> followers);
   void on_stranger(const protocol::StrangerMet& met);
-  void watch_options(TimePoint now, const std::vector<PeerProgress>& followers);
+  void watch_options(const std::vector<PeerProgress>& followers);
   void on_measured(std::optional<std::uint64_t> free_bytes);
   [[nodiscard]] bool on_appended(std::uint64_t bytes);
   [[nodiscard]] SpaceUsage usage() const;
@@ -65,12 +64,12 @@ class HealthSubsystem : public Subsystem {
   Maintenance maintenance_;
   PeerWatch peers_;
   RoundTrips round_trips_;
-  VersionWatch versions_;
-  OptionWatch options_;
+  ProblemLog log_;
+  std::optional<Versions> versions_;  // as the log last named them
+  std::vector<OptionDifference> option_differences_;
+  std::map<NodeId, Failure> link_errors_;
   std::optional<LogId> members_at_;  // the entry with the members that were reported last
   std::string founding_risk_;
-  TimePoint begun_ = node_.runtime.now();
-  std::vector<NodeId> missing_;  // the first voters that were reported last
   std::optional<NodeId> stranger_;
   TimePoint stranger_until_;   // it counts as gone afterwards
   bool is_replacing_ = false;  // see is_replacing()

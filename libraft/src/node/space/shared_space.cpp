@@ -27,6 +27,7 @@ void SharedSpace::Share::on_measured(std::uint64_t free_bytes, const SpaceUsage&
   space_.replace(usage_, usage);
   SpaceUsage all = space_.sum_;
   all.unwritten = usage.unwritten;
+  all.lacks_inodes = usage.lacks_inodes;
   all.other_snapshots = std::exchange(all.snapshot, 0);
   auto size = space_.snapshots_.begin();
   for (std::size_t i = 0; i < space_.snapshots_max_ && size != space_.snapshots_.end(); ++i) all.snapshot += *size++;

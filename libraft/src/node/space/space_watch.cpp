@@ -31,10 +31,15 @@ void SpaceWatch::measure(std::uint64_t free_bytes, const SpaceUsage& usage) {
     // The slack grows with the state, because it also bounds how often a snapshot is written.
     const std::int64_t volume = free + next_snapshot + amount(usage.covered_log) + amount(usage.other_snapshots);
     const std::int64_t state = amount(usage.snapshot) + amount(usage.other_snapshots);
-    slack_ = std::min(std::max(kSlackBytes, state / 16), std::max<std::int64_t>(volume / 8, 0));
+    const std::int64_t wanted = std::max(kSlackBytes, state / 16);
+    // A node works on with less. But it reports what it wants, because another program may have made the volume small.
+    slack_ = std::min(wanted, std::max<std::int64_t>(volume / 8, 0));
     room_ = free - next_snapshot - slack_;
-    space_ = DiskSpace{free_bytes, static_cast<std::uint64_t>(next_snapshot + slack_)};
+    space_ = DiskSpace{free_bytes, static_cast<std::uint64_t>(next_snapshot + wanted),
+                       usage.snapshot + usage.other_snapshots + usage.covered_log + usage.new_log,
+                       free + amount(usage.new_log) < 2 * (amount(usage.snapshot) + wanted)};
   }
+  space_->lacks_inodes = usage.lacks_inodes;
   measure_at_ = room_ > slack_ ? std::max(room_ / 2, slack_ - 1) : room_ - slack_ / 4;
 }
 

@@ -31,6 +31,7 @@ struct SpaceUsage {
   bool is_saving = false;             ///< an own snapshot is using up the reserve
   std::uint64_t other_snapshots = 0;  ///< of the groups of a host, which need no room at the same time as `snapshot`
   bool has_durable_state = false;     ///< whose size is unknown
+  bool lacks_inodes = false;
 };
 
 /// Until the first measurement, there is room for everything.
