@@ -121,7 +121,7 @@ TEST_CASE("a node that stops is alive, but not ready") {
   CHECK(pages.respond("GET", "/livez").status == 200);
   const HttpReply ready = pages.respond("GET", "/readyz");
   CHECK(ready.status == 503);
-  CHECK_THAT(ready.body, contains_text("[-]node failed: its state is \"stopped\"\n"));
+  CHECK_THAT(ready.body, contains_text("[-]node failed: it is stopped\n"));
   CHECK_THAT(ready.body, contains_text("readyz check failed\n"));
 }
 
@@ -221,6 +221,26 @@ TEST_CASE("the pages refuse a change that they could misread") {
   const char* const added = R"({"id":"4","raftUrl":"host-4:7000","role":"Learner","replaces":null})";
   CHECK(pages.respond("POST", "/raft/members", "", added).status == 200);
   CHECK(node.status().configuration.learners == std::vector<Peer>{{{4}, "host-4:7000"}});
+}
+
+TEST_CASE("the pages give a member another address only if it has left the old one") {
+  Nodes cluster;
+  RaftNode& node = cluster.node(cluster.leader);
+  const auto add = [&node](std::uint64_t id, std::chrono::milliseconds timeout) {
+    const AdminPages pages(node, {.changes = AdminChanges::everyone, .timeout = timeout});
+    return pages.respond("POST", "/raft/members", "", R"({"raftUrl":"other:1","id":")" + std::to_string(id) + "\"}");
+  };
+  const std::vector<Peer> before = node.status().configuration.voters;
+  for (const std::uint64_t id : {cluster.follower(), cluster.leader}) {
+    const HttpReply reply = add(id, 100ms);
+    CHECK(reply.status == 409);
+    CHECK_THAT(reply.body, contains_text("is already a member, and answers at http://host-" + std::to_string(id)));
+  }
+  CHECK(node.status().configuration.voters == before);
+
+  REQUIRE_FALSE(cluster.node(cluster.follower()).stop());
+  CHECK(add(cluster.follower(), 20s).status == 200);
+  CHECK(std::ranges::count(node.status().configuration.voters, "other:1", &Peer::address) == 1);
 }
 
 TEST_CASE("the pages accept a further replacement while one waits") {

@@ -1,5 +1,6 @@
 #include "admin/explain.hpp"
 
+#include "admin/diagnosis.hpp"
 #include "cluster_status.hpp"
 #include "support/catch.hpp"
 
@@ -11,7 +12,13 @@ using namespace std::chrono_literals;
 namespace {
 
 struct Explained : test::ClusterStatus {
-  std::string text(std::optional<LogIndex> entry = {}) const { return admin::explain(status, labels, entry); }
+  std::string text(std::optional<LogIndex> entry = {}) const {
+    return admin::Diagnosis(status, {}, labels).lines() + admin::explain(status, labels, entry);
+  }
+  /// Returns the line of a problem.
+  static std::string line(const std::string& cause, ProblemKind kind) {
+    return cause + ". " + std::string(guide_to(kind).advice) + "\n";
+  }
 };
 
 }  // namespace
@@ -24,10 +31,9 @@ TEST_CASE_METHOD(Explained, "a healthy cluster is explained in two lines") {
 TEST_CASE_METHOD(Explained, "the leader says who is silent, who catches up, and what may still fail") {
   lead();
   status.progress[1] = {id("n3"), ProgressState::probe, {0}, {51}, false, 4200ms, {}};
-  CHECK(text() ==
-        "n1 leads in term 5.\n"
-        "n3 has not answered for 4.2 s.\n"
-        "2 of 3 voters are available. If one of them fails, the cluster stops serving requests.\n");
+  CHECK(text() == line("n1 reports that n3 does not answer", ProblemKind::unreachable) +
+                      "n1 leads in term 5.\n"
+                      "2 of 3 voters are available. If one of them fails, the cluster stops serving requests.\n");
   status.progress[0].availability = Availability::silent;
   status.progress[0].silent_for = 1s;
   CHECK_THAT(text(),
@@ -36,21 +42,21 @@ TEST_CASE_METHOD(Explained, "the leader says who is silent, who catches up, and 
   status.progress[0] = {id("n2"), ProgressState::replicate, {71}, {72}, true, 1ms, {}, 250ms};
   status.progress[1] = {id("n3"), ProgressState::snapshot, {0}, {51}, true, 1ms, {}};
   for (PeerProgress& follower : status.progress) follower.availability = Availability::catching_up;
-  CHECK_THAT(text(),
-             test::contains_text("n2 lacks the last 4929 committed entries, and is catching up.\n"
-                                 "n2 takes 250 ms to acknowledge entries.\n"
-                                 "n3 receives a snapshot, because the leader's log no longer has all entries that "
-                                 "n3 needs.\n"));
+  status.progress[1].is_behind = true;
+  CHECK(text().starts_with(
+      line("n1 reports that n3 lags (it receives a snapshot)", ProblemKind::behind) +
+      line("n1 reports that n2 lags (it lacks 4929 committed entries, and takes 250 ms to acknowledge some)",
+           ProblemKind::catching_up)));
 }
 
 TEST_CASE_METHOD(Explained, "a new leader does not count followers that have not answered yet") {
   lead();
   status.progress[1] = {id("n3"), ProgressState::probe, {0}, {71}, true, 10ms, {}};
   status.progress[1].availability = Availability::catching_up;
-  CHECK(text() ==
-        "n1 leads in term 5.\n"
-        "n3 has not told the leader yet how much of the log it has.\n"
-        "2 of 3 voters are available. If one of them fails, the cluster stops serving requests.\n");
+  CHECK(text() == line("n1 reports that n3 lags (the leader does not know yet how much of the log it has)",
+                       ProblemKind::catching_up) +
+                      "n1 leads in term 5.\n"
+                      "2 of 3 voters are available. If one of them fails, the cluster stops serving requests.\n");
 }
 
 TEST_CASE_METHOD(Explained, "a wrong clock, a relay, other options and a priority that has to wait are explained") {
@@ -62,15 +68,15 @@ TEST_CASE_METHOD(Explained, "a wrong clock, a relay, other options and a priorit
   PeerProgress& remote = status.progress[1];
   remote.availability = Availability::relayed;
   remote.relayed_by = id("n2");
-  CHECK(text() ==
-        "n1 leads in term 5.\n"
-        "The clock of n1 is 30 s behind the rest of the cluster. Check the clocks of all members.\n"
-        "n3 answers only through n2, so it fails with n2. Check the network between n3 and n1.\n"
-        "n3 has election_timeout = 1000 ms, but its leader has 10000 ms.\n"
-        "n3 has stamps_commands = true, but its leader has false.\n"
-        "Give all members the same values, also for their next start.\n"
-        "n3 has a higher priority than n1, and gets leadership when it has been available for a while.\n"
-        "2 of 3 voters are available. If one of them fails, the cluster stops serving requests.\n");
+  CHECK(text() == line("n1 has a clock that is 30 s behind", ProblemKind::clock_off) +
+                      line("n1 reports that n3 answers only through n2", ProblemKind::relayed) +
+                      line("n1 reports that n3 has election_timeout = 1000 ms, but its leader has 10000 ms",
+                           ProblemKind::options_differ) +
+                      line("n1 reports that n3 has stamps_commands = true, but its leader has false",
+                           ProblemKind::options_differ) +
+                      "n1 leads in term 5.\n"
+                      "n3 has a higher priority than n1, and gets leadership when it has been available for a while.\n"
+                      "2 of 3 voters are available. If one of them fails, the cluster stops serving requests.\n");
 }
 
 TEST_CASE_METHOD(Explained, "during a change, the old and the new voters are counted") {
@@ -87,10 +93,9 @@ TEST_CASE_METHOD(Explained, "during a change, the old and the new voters are cou
 
 TEST_CASE_METHOD(Explained, "a node without a leader says who does not answer") {
   status.silent = {id("n3")};
-  CHECK(text() ==
-        "n1 knows no leader.\n"
-        "n3 does not answer n1.\n"
-        "A new leader needs the votes of 2 of the 3 voters.\n");
+  CHECK(text() == line("n1 knows no leader", ProblemKind::no_leader) +
+                      line("n1 reports that n3 does not answer", ProblemKind::unreachable) +
+                      "A new leader needs the votes of 2 of the 3 voters.\n");
   status.configuration.outgoing_voters = {status.configuration.voters.front()};
   CHECK_THAT(text(), test::contains_text("It also needs the vote of the only voter that is being replaced.\n"));
   status.configuration.outgoing_voters.clear();
@@ -100,14 +105,14 @@ TEST_CASE_METHOD(Explained, "a node without a leader says who does not answer") 
 
 TEST_CASE_METHOD(Explained, "a node outside of the cluster says why, and nothing else") {
   status.is_removed = true;
-  CHECK(text() == "The cluster has removed n1. Stop it.\n");
+  CHECK(text() == line("n1 is no member, because the cluster has removed it", ProblemKind::removed));
   status.state = NodeState::starting;
-  CHECK(text() == "n1 is still reading its data.\n");
+  CHECK(text() == line("n1 is starting", ProblemKind::not_running));
   status.state = NodeState::stopped;
-  CHECK(text() == "n1 has stopped.\n");
+  CHECK(text() == line("n1 is stopped", ProblemKind::not_running));
   status.state = NodeState::failed;
   status.failure = Failure{{}, "the disk is broken"};
-  CHECK(text() == "n1 has failed: the disk is broken. Repair the cause and restart the node.\n");
+  CHECK(text() == line("n1 has failed: the disk is broken", ProblemKind::failed));
 }
 
 TEST_CASE_METHOD(Explained, "a member with a new disk does not count until the cluster accepts it") {
@@ -125,7 +130,8 @@ TEST_CASE_METHOD(Explained, "a node that waits to be added, and a change that wa
   status = {};
   status.state = NodeState::running;
   status.identity.node = id("n1");
-  CHECK(text() == "n1 knows no leader.\nn1 is not a member yet. Add it on the leader.\n");
+  CHECK(text() ==
+        line("n1 knows no leader", ProblemKind::no_leader) + "n1 is not a member yet. Add it on the leader.\n");
 }
 
 TEST_CASE_METHOD(Explained, "a replacement that waits names the voter that leaves, and the advice is to cancel it") {
@@ -142,7 +148,7 @@ TEST_CASE_METHOD(Explained, "a replacement that waits names the voter that leave
 TEST_CASE_METHOD(Explained, "a member that a group has removed is not told to stop its host") {
   status.identity.group = {7};
   status.is_removed = true;
-  CHECK(text() == "The group has removed n1. Remove the group from its host.\n");
+  CHECK_THAT(text(), test::contains_text("On a host, remove only this group"));
 }
 
 TEST_CASE_METHOD(Explained, "an entry is committed, or waits for a majority") {
@@ -165,31 +171,19 @@ TEST_CASE_METHOD(Explained, "nodes without names are shown by their numbers") {
 
 TEST_CASE_METHOD(Explained, "a node that repairs its data says what it waits for and what helps") {
   status.repair = "entry 7 is damaged";
-  const std::string problem =
-      "n1 repairs its data: entry 7 is damaged.\nUntil this is done, n1 neither votes nor serves requests.\n";
-  const std::string last_resort =
-      "If no member has an intact copy, restore a backup, or recover the cluster from the intact part of a log.\n";
-  CHECK(text() == problem +
-                      "Start the members that are down, and keep the data of all nodes: any of them may have the only "
-                      "intact copy.\n" +
-                      last_resort);
-  status.configuration.voters.resize(1);
-  CHECK(text() == problem + last_resort);
+  CHECK(text() == line("n1 repairs its data: entry 7 is damaged", ProblemKind::repairing));
 }
 
-TEST_CASE_METHOD(Explained, "a node that abstains says why, and what ends it") {
+TEST_CASE_METHOD(Explained, "a node that abstains says why") {
   status.abstention = "it lost entry 9";
-  CHECK_THAT(text(), test::contains_text("n1 abstains: it lost entry 9.\n"
-                                         "Start the members that are down, and keep the data of all nodes.\n"));
   status.leader = id("n2");
-  CHECK(text() ==
-        "n2 leads in term 5.\nn1 abstains: it lost entry 9.\nThis ends when the leader has brought n1 up to date.\n");
+  CHECK(text() == line("n1 abstains: it lost entry 9", ProblemKind::abstains) + "n2 leads in term 5.\n");
 }
 
 TEST_CASE_METHOD(Explained, "a node whose options could found a second cluster names the setting against it") {
   status.leader = id("n2");
   status.founding_risk = "it would found a cluster";
   CHECK(text() ==
-        "n2 leads in term 5.\nWarning for n1: it would found a cluster.\n"
-        "Tell n1 at its next start that the cluster exists. A kvserver needs KV_CLUSTER_STATE=existing.\n");
+        "n1 has risky settings: it would found a cluster. A kvserver needs KV_CLUSTER_STATE=existing at its next "
+        "start.\nn2 leads in term 5.\n");
 }

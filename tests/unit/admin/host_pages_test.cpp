@@ -41,9 +41,14 @@ TEST_CASE_METHOD(HostWithPages, "the summary of a host counts its groups, and li
       R"({"nodeId":"1","groups":5,"withoutLeader":3,"asleep":2,"states":{"running":5},)"
       R"("roles":{"follower":3,"leader":2},"leaders":{"1":2},"members":[{"id":"1","raftUrl":"http://)" +
       peers[0].address + R"("}],"unhealthy":3,"unhealthyGroups":[{"group":4,"problem":")" + problem +
-      R"("}],"firstGroup":1,"cluster":")" + admin::hex_text(first.identity.cluster.value) + R"(","founder":")" +
-      admin::hex_text(first.configuration.founder.value) + R"(","setAside":0,"setAsideBytes":0})";
-  CHECK(comes_true([&] { return pages.respond("GET", "/raft/groups", "after=3&limit=1").body == expected; }));
+      R"("}],"setAside":0,"setAsideBytes":0,"firstGroup":1,"cluster":")" +
+      admin::hex_text(first.identity.cluster.value) + R"(","founder":")" +
+      admin::hex_text(first.configuration.founder.value) + R"(","clusterVersion":10,)";
+  CHECK(comes_true([&] { return pages.respond("GET", "/raft/groups", "after=3&limit=1").body.starts_with(expected); }));
+  for (const char* path : {"/raft/groups", "/raft/overview", "/raft/problems"}) {
+    CHECK_THAT(pages.respond("GET", path).body,
+               contains_text(R"("member":"1","cause":"In 3 groups, such as 3, host 1 knows no leader.",)"));
+  }
   CHECK(pages.respond("GET", "/raft/groups", "limit=-1").status == 400);
   CHECK(pages.respond("POST", "/raft/groups").status == 405);
 }
@@ -52,7 +57,7 @@ TEST_CASE_METHOD(HostWithPages, "a host lists the progress of its replicas, and 
   const std::string text = pages.respond("GET", "/raft/replicas", "after=1").body;
   CHECK(text.starts_with(R"({"replicas":[{"group":2,"state":"leader",)"));
   CHECK_THAT(text, contains_text(R"("changing":false,"mayFail":0,"peers":[]},{"group":3,"state":"follower",)"));
-  CHECK_THAT(text, contains_text(R"("problem":"leader: this node knows none")"));
+  CHECK_THAT(text, contains_text(R"("problem":"leader: it knows no leader")"));
   CHECK(pages.respond("GET", "/raft/replicas", "after=5").body == R"({"replicas":[],"more":false})");
   CHECK(pages.respond("GET", "/raft/replicas", "after=x").status == 400);
 }
@@ -62,9 +67,9 @@ TEST_CASE_METHOD(HostWithPages, "the overview of a host has all its groups by ro
   REQUIRE(comes_true([&] { return host.group({2})->status().configuration.goal.has_value(); }));
   const http::HttpReply reply = pages.respond("GET", "/raft/overview");
   CHECK_THAT(reply.body, contains_text(R"({"id":"2","raftUrl":"http://)" + peers[1].address + R"("}],)"));
-  CHECK_THAT(reply.body,
-             contains_text(R"("changes":[{"group":"2","newVoters":["2"],"leavingVoters":[]}],"freeBytes":)"));
-  CHECK_THAT(reply.body, contains_text(R"("leads":["1","2"],"follows":["3","4","5"],"changing":["2"],)"));
+  CHECK_THAT(reply.body, contains_text(R"("changes":[{"group":"2","newVoters":["2"],"leavingVoters":[]}],)"));
+  CHECK_THAT(reply.body, contains_text(R"(,"freeBytes":)"));
+  CHECK_THAT(reply.body, contains_text(R"("leads":["1","2"],"terms":[1,1],"follows":["3","4","5"],"changing":["2"],)"));
   CHECK_THAT(reply.body, contains_text(R"(","groups":["3","4","5"]})"));
   CHECK_THAT(pages.respond("GET", "/ui").body, contains_text("<title>Raft hosts</title>"));
   CHECK_THAT(pages.respond("GET", "/ui", "group=1").body, contains_text("<title>Raft cluster</title>"));

@@ -71,11 +71,12 @@ TEST_CASE("the metrics show the volume and the certificate only if the node know
   const libraft::admin::Labels labels(nullptr);
   CHECK(libraft::admin::metrics_text(status, {}, labels).find("libraft_free_bytes") == std::string::npos);
   CHECK(libraft::admin::metrics_text(status, {}, labels).find("libraft_certificate") == std::string::npos);
-  status.space = libraft::DiskSpace{500, 70};
+  status.state = libraft::NodeState::running;
+  status.space = libraft::DiskSpace{500, 70, 123};
   status.impairment = libraft::Impairment::no_space;
   status.certificate_expiry = std::chrono::sys_seconds(std::chrono::seconds(1900000000));
   const std::string text = libraft::admin::metrics_text(status, {}, labels);
-  for (const char* line : {"free_bytes 500", "reserve_bytes 70", "out_of_space 1", "stalled 0",
+  for (const char* line : {"free_bytes 500", "reserve_bytes 70", "data_bytes 123", "out_of_space 1", "stalled 0",
                            "certificate_expiry_timestamp_seconds 1900000000"}) {
     CHECK(text.find("\nlibraft_" + std::string(line) + "\n") != std::string::npos);
   }
@@ -87,31 +88,33 @@ TEST_CASE("the metrics of a host show what it has set aside, and whether it has 
   summary.set_aside_bytes = 4096;
   const libraft::admin::Labels labels(nullptr);
   for (const char* line : {"replicas_set_aside 3", "set_aside_bytes 4096", "rival_placement 0"}) {
-    CHECK(libraft::admin::metrics_text(summary, labels).find("\nlibraft_" + std::string(line) + "\n") !=
+    CHECK(libraft::admin::metrics_text({1}, summary, labels).find("\nlibraft_" + std::string(line) + "\n") !=
           std::string::npos);
   }
   summary.rival = "host 2 has another placement";
-  CHECK(libraft::admin::metrics_text(summary, labels).find("\nlibraft_rival_placement 1\n") != std::string::npos);
+  CHECK(libraft::admin::metrics_text({1}, summary, labels).find("\nlibraft_rival_placement 1\n") != std::string::npos);
 }
 
 TEST_CASE("the metrics of a host have the names of a node for each trouble of any group") {
   HostSummary summary;
   const admin::Labels labels(nullptr);
   const auto check = [&](const std::vector<std::string>& lines) {
-    const std::string text = admin::metrics_text(summary, labels);
+    const std::string text = admin::metrics_text({1}, summary, labels);
     for (const std::string& line : lines) CHECK_THAT(text, contains_text("\nlibraft_" + line + "\n"));
   };
   check({"repairing 0", "abstaining 0", "stalled 0", "out_of_space 0", "divergences 0", "entries_to_apply 0"});
   for (const char* const name : {"libraft_free_bytes", "libraft_placement", "libraft_follower"})
-    CHECK(admin::metrics_text(summary, labels).find(name) == std::string::npos);
+    CHECK(admin::metrics_text({1}, summary, labels).find(name) == std::string::npos);
 
-  summary.repairing = summary.abstaining = summary.divergences = 2;
+  summary.divergences = 2;
+  for (const ProblemKind kind : {ProblemKind::repairing, ProblemKind::abstains, ProblemKind::no_space})
+    summary.problems.push_back({kind, {1}, "", "", 5});
+  check({R"(problem{kind="repairing",member="1"} 5)"});
   check({"clock_error_seconds 0"});
   summary.clock_error = -30s;
   summary.option_differences = {{{2}, "stamps_commands", "true", "false"}};
   check({"clock_error_seconds -30", R"(option_differs{follower="2",option="stamps_commands"} 1)"});
   summary.entries_to_apply = 9;
-  summary.impairments[Impairment::no_space] = 5;
   summary.space = DiskSpace{500, 70};
   summary.followers[{2}].silent = 1;
   summary.followers[{3}] = {.relayed = 4, .behind = 2};
@@ -123,7 +126,7 @@ TEST_CASE("the metrics of a host have the names of a node for each trouble of an
   check({R"(follower_answers{follower="2"} 0)", R"(follower_answers{follower="3"} 1)",
          R"(follower_relayed{follower="2"} 0)", R"(follower_relayed{follower="3"} 1)",
          R"(follower_behind{follower="2"} 0)", R"(follower_behind{follower="3"} 1)"});
-  summary.impairments = {{Impairment::stalled_state_machine, 1}};
+  summary.problems = {{ProblemKind::stalled_state_machine, {1}, ""}, {ProblemKind::no_space, {2}, ""}};
   summary.placement_leader = NodeId{1};
   check({"stalled 1", "out_of_space 0", "placement_has_leader 1"});
 }

@@ -1,5 +1,6 @@
 #include "admin/node_json.hpp"
 
+#include "admin/diagnosis.hpp"
 #include "cluster_status.hpp"
 #include "support/catch.hpp"
 
@@ -22,13 +23,19 @@ struct Described : test::ClusterStatus {
 
 TEST_CASE_METHOD(Described, "the status of a follower contains log, term and peers, but no progress") {
   status.voted_for = status.leader = id("n2");
-  CHECK(json() == R"({"nodeId":"n1","state":"follower","term":5,"leaderId":"n2","votedFor":"n2","commitIndex":70,)"
-                  R"("lastApplied":69,"logLen":21,"lastLogIndex":71,"lastLogTerm":5,"logBaseIndex":50,)"
-                  R"("logBaseTerm":3,"snapshotIndex":60,"snapshotsInstalled":2,"clusterVersion":10,)"
-                  R"("stateMachineVersion":0,"newestClusterVersion":10,"newestStateMachineVersion":0,)"
-                  R"("holdsVersions":false,"peers":[)"
-                  R"({"id":"n2","raftUrl":"http://n2:7000","clientUrl":"http://n2:8080"},)"
-                  R"({"id":"n3","raftUrl":"http://n3:7000","clientUrl":""}]})");
+  CHECK(json() ==
+        R"({"nodeId":"n1","node":")" + admin::hex_text(id("n1").value) +
+            R"(","state":"follower","term":5,"leaderId":"n2","votedFor":"n2","commitIndex":70,)"
+            R"("lastApplied":69,"logLen":21,"lastLogIndex":71,"lastLogTerm":5,"logBaseIndex":50,)"
+            R"("logBaseTerm":3,"snapshotIndex":60,"snapshotsInstalled":2,"clusterVersion":10,)"
+            R"("stateMachineVersion":0,"newestClusterVersion":10,"newestStateMachineVersion":0,)"
+            R"("holdsVersions":false,"peers":[)"
+            R"({"id":"n2","node":")" +
+            admin::hex_text(id("n2").value) +
+            R"(","raftUrl":"http://n2:7000","clientUrl":"http://n2:8080"},{"id":"n3","node":")" +
+            admin::hex_text(id("n3").value) +
+            R"(","raftUrl":"http://n3:7000","clientUrl":""}],"progress":[],"cluster":"00000000000000c1","release":")" +
+            std::string(admin::release()) + R"(","problems":[]})");
 }
 
 TEST_CASE_METHOD(Described, "the status of a leader contains the progress of each peer") {

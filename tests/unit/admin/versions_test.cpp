@@ -1,4 +1,5 @@
 // The versions of the cluster and its members in the admin endpoints.
+#include "admin/diagnosis.hpp"
 #include "admin/explain.hpp"
 #include "admin/metrics_text.hpp"
 #include "cluster_status.hpp"
@@ -18,7 +19,9 @@ struct MixedReleases : ClusterStatus {
     status.progress.at(0).versions = status.own_versions;
     status.progress.at(1).versions = MemberVersions{{9}, 9};
   }
-  [[nodiscard]] std::string explanation() const { return admin::explain(status, labels, std::nullopt); }
+  [[nodiscard]] std::string explanation() const {
+    return admin::Diagnosis(status, {}, labels).lines() + admin::explain(status, labels, std::nullopt);
+  }
 };
 
 }  // namespace
@@ -26,18 +29,21 @@ struct MixedReleases : ClusterStatus {
 TEST_CASE_METHOD(MixedReleases, "the explanation names each member that keeps the version from rising") {
   status.version_hold = "its settings say so";
   CHECK(explanation() ==
+        "n1 keeps the cluster at version 9: it holds it back, because its settings say so. The version rises when all "
+        "members support and allow it.\n"
+        "n1 reports that n3 keeps the cluster at version 9: it supports only version 9. The version rises when all "
+        "members support and allow it.\n"
         "n1 leads in term 5.\n"
-        "3 of 3 voters are available. 1 of them may fail.\n"
-        "The cluster stays at version 9: n1 holds it back, because its settings say so.\n"
-        "The cluster stays at version 9: n3 supports only version 9.\n");
+        "3 of 3 voters are available. 1 of them may fail.\n");
 }
 
 TEST_CASE_METHOD(MixedReleases, "the explanation names both versions of a member that is too old") {
   status.versions = status.configuration.versions = {10, 1};
   status.progress.at(1).availability = Availability::too_old;
   CHECK(explanation() ==
+        "n1 reports that n3 is refused: it supports only version 9, and the cluster has version 10. Upgrade it, remove "
+        "it, or cancel the change that adds it.\n"
         "n1 leads in term 5.\n"
-        "n3 is refused: it supports only version 9, and the cluster has version 10. Upgrade it or remove it.\n"
         "2 of 3 voters are available. If one of them fails, the cluster stops serving requests.\n");
 }
 
@@ -45,8 +51,8 @@ TEST_CASE_METHOD(MixedReleases, "the explanation names the step for a member of 
   status.progress.at(1).versions = MemberVersions{{8}, 8};
   status.progress.at(1).availability = Availability::too_old;
   CHECK_THAT(explanation(),
-             contains_text("\nn3 is refused: it supports only version 8, as a release before 0.13.0 does. "
-                           "Stop all nodes of that release, and upgrade them together.\n2 of 3 voters"));
+             contains_text(" n3 is refused: it supports only version 8, as a release before 0.13.0 does. "
+                           "Stop all nodes of that release, and upgrade them together."));
 }
 
 TEST_CASE_METHOD(ClusterStatus, "a follower below the floor explains why its commands wait") {

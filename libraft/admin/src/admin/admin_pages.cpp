@@ -3,6 +3,7 @@
 #include "admin/attribute_pages.hpp"
 #include "admin/audit.hpp"
 #include "admin/change_request.hpp"
+#include "admin/diagnosis.hpp"
 #include "admin/downloads.hpp"
 #include "admin/explain.hpp"
 #include "admin/health.hpp"
@@ -50,7 +51,7 @@ class AdminPages::Impl {
     admin::Body body = admin::Body::none;
     const char* parameters = "group, cluster";  ///< of the query; a GET may have any
   };
-  static constexpr std::size_t kPages = 21;
+  static constexpr std::size_t kPages = 22;
   static const std::array<Page, kPages> pages;
 
   [[nodiscard]] HttpReply answer(const Page& page, const HttpRequest& request) const {
@@ -136,7 +137,14 @@ class AdminPages::Impl {
         return error_reply(400, "bad_entry", "The entry must be a number from 1 on.");
       }
     }
-    return for_live_view(request, text_reply(200, admin::explain(node_.status(), labels_, entry)));
+    const Status status = node_.status();
+    const std::string lines =
+        request.query.contains("brief") ? "" : admin::Diagnosis(status, node_.metrics(), labels_).lines();
+    return for_live_view(request, text_reply(200, lines + admin::explain(status, labels_, entry)));
+  }
+  [[nodiscard]] HttpReply problems(const HttpRequest& request) const {
+    return for_live_view(request,
+                         http::json_reply(200, admin::problems_json(node_.status(), node_.metrics(), labels_)));
   }
   [[nodiscard]] HttpReply status(const HttpRequest& request) const {
     const Status status = node_.status();
@@ -145,8 +153,8 @@ class AdminPages::Impl {
         return error_reply(503, "starting", "This node cannot start, because its volume is full. It waits for room.");
       return error_reply(503, "starting", "This node is still reading its data. Retry in a moment.");
     }
-    return for_live_view(request,
-                         http::json_reply(200, admin::status_json(status, node_.metrics(), labels_, options_.url_of)));
+    return for_live_view(request, http::json_reply(200, admin::status_json(status, node_.metrics(), labels_,
+                                                                           options_.url_of, downloads_.work())));
   }
   [[nodiscard]] HttpReply ui(const HttpRequest& request) const {
     std::string page(live_view_page());
@@ -236,6 +244,7 @@ const std::array<AdminPages::Impl::Page, AdminPages::Impl::kPages> AdminPages::I
     {"GET", "/explain", &Impl::explain},
     {"GET", "/ui", &Impl::ui},
     {"GET", "/raft/status", &Impl::status},
+    {"GET", "/raft/problems", &Impl::problems},
     {"GET", "/raft/members", &Impl::members},
     {"POST", "/raft/members", &Impl::add, admin::Body::fields},
     {"DELETE", "/raft/members", &Impl::remove, admin::Body::none, "id, group, cluster"},

@@ -1,4 +1,4 @@
-// Explains in words whether a cluster works, and if not, why.
+// Explains in words how a cluster stands.
 #pragma once
 
 #include "admin/labels.hpp"
@@ -11,8 +11,8 @@
 
 namespace libraft::admin {
 
-/// Returns one or two sentences on each line. If `entry` is given, the last line says whether this log entry is
-/// committed.
+/// Says who leads and what may still fail, with one or two sentences on each line. Diagnosis::lines() has the problems.
+/// If `entry` is given, the last line says whether this log entry is committed.
 [[nodiscard]] std::string explain(const Status& status, const Labels& labels, std::optional<LogIndex> entry);
 
 }  // namespace libraft::admin

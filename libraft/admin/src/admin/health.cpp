@@ -1,17 +1,30 @@
 #include "admin/health.hpp"
 
-#include <fmt/format.h>
+#include "admin/diagnosis.hpp"
 
 #include <algorithm>
+#include <initializer_list>
+#include <string_view>
 
 namespace libraft::admin {
 namespace {
 
-constexpr const char* kStuck = "its protocol thread is stuck";
+/// `check_of` names the check that a problem of `self` fails.
+template <class CheckOf>
+std::vector<Check> checks_of(std::initializer_list<const char*> names, NodeId self,
+                             const std::vector<Problem>& problems, const CheckOf& check_of) {
+  std::vector<Check> checks;
+  for (const char* const name : names) {
+    const auto failing = std::ranges::find_if(
+        problems, [&](const Problem& problem) { return problem.member == self && check_of(problem) == name; });
+    checks.push_back({name, failing == problems.end() ? "" : "it " + failing->cause});
+  }
+  return checks;
+}
 
-std::string problem_of_state(const Status& status) {
-  if (status.state == NodeState::running) return status.is_stuck ? kStuck : "";
-  return fmt::format("its state is \"{}\"", to_string(status.state));
+bool hits_whole_host(const Problem& problem, const HostSummary& summary) {
+  if (problem.kind == ProblemKind::stuck || problem.kind >= ProblemKind::loopback) return true;
+  return problem.groups == summary.groups && summary.groups != 0;
 }
 
 bool lists(const std::vector<Peer>& members, NodeId id) {
@@ -19,22 +32,6 @@ bool lists(const std::vector<Peer>& members, NodeId id) {
 }
 
 }  // namespace
-
-std::string_view meaning_of(Impairment impairment) {
-  switch (impairment) {
-    case Impairment::none:
-      break;
-    case Impairment::stalled_disk:
-      return "a call of its storage does not return";
-    case Impairment::stalled_state_machine:
-      return "a call of its state machine does not return";
-    case Impairment::no_space:
-      return "its volume has no room for more commands";
-    case Impairment::stalled_replication:
-      return "heartbeats get through, but entries do not";
-  }
-  return {};
-}
 
 std::string problem_of_vote(const Status& status) {
   const Configuration& members = status.configuration;
@@ -63,17 +60,33 @@ Check data_check(std::error_code error) {
 }
 
 std::vector<Check> live_checks(const Status& status) {
-  const bool has_failed = status.state == NodeState::failed;
-  if (!has_failed && status.is_stuck) return {{"node", kStuck}};
-  return {{"node", !has_failed ? "" : status.failure ? status.failure->reason : "it has failed"}};
+  return checks_of({"node"}, status.identity.node, problems_of(status), [](const Problem& problem) {
+    return std::string_view(outlets_of(problem.kind).is_fatal ? "node" : "");
+  });
 }
 
 std::vector<Check> ready_checks(const Status& status) {
-  return {{"node", problem_of_state(status)},
-          {"storage", status.repair},
-          {"member", status.is_removed ? "the cluster has removed it" : ""},
-          {"progress", std::string(meaning_of(status.impairment))},
-          {"leader", status.leader ? "" : "this node knows none"}};
+  return checks_of({"node", "storage", "member", "progress", "leader"}, status.identity.node, problems_of(status),
+                   [](const Problem& problem) { return outlets_of(problem.kind).check; });
+}
+
+std::vector<Check> live_checks(NodeId host, const HostSummary& summary) {
+  return checks_of({"groups", "workers"}, host, summary.problems, [&summary](const Problem& problem) {
+    const Outlets outlets = outlets_of(problem.kind);
+    if (!outlets.is_fatal || !hits_whole_host(problem, summary)) return std::string_view();
+    return outlets.check_of_host.empty() ? std::string_view("groups") : outlets.check_of_host;
+  });
+}
+
+std::vector<Check> ready_checks(NodeId host, const HostSummary& summary) {
+  std::vector<Check> checks = checks_of(
+      {"log", "space", "groups", "history", "workers"}, host, summary.problems, [&summary](const Problem& problem) {
+        return hits_whole_host(problem, summary) ? outlets_of(problem.kind).check_of_host : std::string_view();
+      });
+  // Each group may have another problem that leaves it without a leader.
+  const bool serves_none = summary.without_leader == summary.groups && summary.groups != 0;
+  checks.push_back({"leader", serves_none ? "no group knows one" : ""});
+  return checks;
 }
 
 }  // namespace libraft::admin

@@ -1,10 +1,10 @@
 // The answers of /livez and /readyz, which load balancers and Kubernetes ask.
 #pragma once
 
+#include <libraft/group_host.hpp>
 #include <libraft/status.hpp>
 
 #include <string>
-#include <string_view>
 #include <system_error>
 #include <vector>
 
@@ -24,7 +24,8 @@ struct Check {
 [[nodiscard]] std::vector<Check> ready_checks(const Status& status);
 /// Says why a node that has all data does not count for a majority. Empty if it does, and for a learner.
 [[nodiscard]] std::string problem_of_vote(const Status& status);
-/// Returns a clause about a node, such as "its volume has no room for more commands". Empty for Impairment::none.
-[[nodiscard]] std::string_view meaning_of(Impairment impairment);
+/// A restart or a load balancer would hit all groups of a host, so a single one decides nothing.
+[[nodiscard]] std::vector<Check> live_checks(NodeId host, const HostSummary& summary);
+[[nodiscard]] std::vector<Check> ready_checks(NodeId host, const HostSummary& summary);
 
 }  // namespace libraft::admin

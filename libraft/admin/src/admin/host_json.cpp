@@ -1,5 +1,7 @@
 #include "admin/host_json.hpp"
 
+#include "admin/diagnosis.hpp"
+#include "admin/progress.hpp"
 #include "admin/replies.hpp"
 
 #include <libraft/http/json.hpp>
@@ -32,15 +34,15 @@ void write_groups(HostWriter& out, const std::vector<GroupId>& groups) {
   out.end_array();
 }
 
-void write_problems(HostWriter& out, const std::vector<UnhealthyGroup>& unhealthy) {
+void write_unhealthy(HostWriter& out, const std::vector<UnhealthyGroup>& unhealthy, const Diagnosis& diagnosis) {
   std::map<std::string, std::vector<GroupId>> groups;
   for (const UnhealthyGroup& each : unhealthy) {
     const bool has_room = groups.size() < kProblemTextsMax || groups.contains(each.problem);
     groups[has_room ? each.problem : "it has another problem"].push_back(each.group);
   }
-  out.key("problems").begin_array();
+  out.key("unhealthyGroups").begin_array();
   for (const auto& [problem, having] : groups) {
-    write_groups(out.begin_object().bytes("problem", problem).key("groups"), having);
+    write_groups(out.begin_object().bytes("problem", diagnosis.with_names(problem)).key("groups"), having);
     out.end_object();
   }
   out.end_array();
@@ -103,9 +105,9 @@ std::string HostJson::summary(GroupId after, std::uint64_t limit) const {
     out.begin_object().member("group", each.group.value).bytes("problem", each.problem).end_object();
   }
   out.end_array();
-  write_identity(out);
   write_histories(out, summary, labels_);
   write_disagreements(out, summary.clock_error, summary.option_differences, labels_);
+  write_diagnosis(out, summary);
   return out.end_object().take().value_or("{}");
 }
 
@@ -140,32 +142,53 @@ std::string HostJson::overview() const {
   out.begin_object().member("nodeId", labels_.text(host_.id())).member("asleep", summary.asleep);
   write_hosts(out, summary);
   std::vector<GroupId> led;
+  std::vector<Term> terms;  // of `led`
   std::vector<GroupId> followed;
   std::vector<GroupId> changing;
+  std::vector<Work> work;
+  add_work(work, host_.placement().status(), labels_);
   out.key("changes").begin_array();
   for (const GroupId group : host_.groups()) {
     const std::shared_ptr<RaftNode> node = host_.group(group);
     if (!node) continue;
     const Status status = node->status();
     const bool leads = status.state == NodeState::running && status.role == Role::leader;
+    add_work(work, status, labels_);
     (leads ? led : followed).push_back(group);
+    if (leads) terms.push_back(status.term);
     if (!leads || (!status.configuration.goal && status.configuration.outgoing_voters.empty())) continue;
     changing.push_back(group);
     if (changing.size() <= kChangesShownMax) write_change(out, status);
   }
   out.end_array();
-  if (summary.space) out.member("freeBytes", summary.space->free_bytes);
+  write_work(out, work, labels_);
   write_groups(out.key("leads"), led);
+  out.key("terms").begin_array();
+  for (const Term term : terms) out.u64(term.value);
+  out.end_array();
   write_groups(out.key("follows"), followed);
   write_groups(out.key("changing"), changing);
-  write_problems(out, summary.unhealthy == 0 ? std::vector<UnhealthyGroup>() : host_.unhealthy());
-  out.key("unhealthyBecauseOf").begin_array();
-  for (const auto& [host, groups] : summary.unhealthy_because_of)
-    out.begin_object().member("id", labels_.text(host)).member("groups", groups).end_object();
-  out.end_array();
+  write_unhealthy(out, summary.unhealthy == 0 ? std::vector<UnhealthyGroup>() : host_.unhealthy(),
+                  Diagnosis(host_.id(), summary, labels_));
+  write_diagnosis(out, summary);
   write_histories(out, summary, labels_);
   if (summary.set_aside != 0) write_set_aside(out.key("setAsideReplicas"), host_.set_aside(), kSetAsideShownMax);
   return out.end_object().take().value_or("{}");
+}
+
+std::string HostJson::problems() const {
+  const HostSummary summary = host_.summary();
+  HostWriter out;
+  out.begin_object().member("nodeId", labels_.text(host_.id()));
+  if (summary.placement != Incarnation{}) out.member("placement", hex_text(summary.placement.value));
+  write_diagnosis(out, summary);
+  return out.end_object().take().value_or("{}");
+}
+
+void HostJson::write_diagnosis(HostWriter& out, const HostSummary& summary) const {
+  write_identity(out);
+  write_versions(out, summary.versions.value_or(summary.own_versions.newest), summary.own_versions);
+  Diagnosis(host_.id(), summary, labels_).write(out);
 }
 
 void HostJson::write_hosts(HostWriter& out, const HostSummary& summary) const {

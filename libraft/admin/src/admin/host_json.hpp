@@ -25,8 +25,11 @@ class HostJson {
   [[nodiscard]] std::string set_aside(std::uint64_t offset) const;
   /// The answer of /raft/overview. It takes a few bytes for each group.
   [[nodiscard]] std::string overview() const;
+  /// The answer of /raft/problems.
+  [[nodiscard]] std::string problems() const;
 
  private:
+  void write_diagnosis(http::json::Writer& out, const HostSummary& summary) const;
   void write_hosts(http::json::Writer& out, const HostSummary& summary) const;
   void write_identity(http::json::Writer& out) const;
   void write_change(http::json::Writer& out, const Status& status) const;

@@ -43,6 +43,8 @@ class HostPages::Impl {
     if (path.starts_with(admin::PlacementPages::kStatusPath)) return placement_.answer(request);
     if (path.starts_with(admin::SetAsidePages::kListPath)) return set_aside_.answer(request);
     if (request.query.contains("group")) return answer_for_group(request);
+    if (path == "/raft/problems" && request.method == "GET")
+      return for_live_view(request, http::json_reply(200, admin::HostJson(host_, labels_, options_.url_of).problems()));
     if (path == "/raft/options" || path == "/raft/attributes" || path == "/raft/accept-loss")
       return answer_for_all_groups(request);
     if (path != "/ui" && !admin::is_probe(path)) {
@@ -52,28 +54,11 @@ class HostPages::Impl {
     if (request.method != "GET") return admin::no_page_reply(true);
     if (path == "/ui") return admin::html_reply(std::string(admin::host_view_page()));
     const HostSummary summary = host_.summary();
-    if (path == "/metrics") return for_live_view(request, admin::metrics_reply(admin::metrics_text(summary, labels_)));
-    // A restart or a load balancer would hit all groups, so a single one decides nothing.
-    const auto are_all = [&summary](std::size_t groups) { return groups == summary.groups && groups != 0; };
-    if (summary.is_stuck)
-      return admin::health_reply(path == "/readyz" ? "readyz" : "livez", {{"workers", "one is stuck"}},
-                                 admin::is_verbose(request));
-    if (path == "/readyz") {
-      const auto full = summary.impairments.find(Impairment::no_space);
-      const bool is_full = full != summary.impairments.end() && are_all(full->second);
-      return admin::health_reply(
-          "readyz",
-          {{"log", summary.stalled_logs.empty() ? "" : "a write does not return"},
-           {"space", is_full ? "its volume has no room for more commands" : ""},
-           {"groups", summary.lacks_groups ? "this host has yet to get its groups, or was removed" : ""},
-           {"history", summary.is_contradicted ? "the replicas of this host may not be those of the cluster" : ""},
-           {"leader", are_all(summary.without_leader) ? "no group knows one" : ""}},
-          admin::is_verbose(request));
-    }
-    const auto failed = summary.states.find(NodeState::failed);
-    const bool have_failed = failed != summary.states.end() && are_all(failed->second);
-    return admin::health_reply("livez", {{"groups", have_failed ? "all of them have failed" : ""}},
-                               admin::is_verbose(request));
+    if (path == "/metrics")
+      return for_live_view(request, admin::metrics_reply(admin::metrics_text(host_.id(), summary, labels_)));
+    const auto checks =
+        path == "/readyz" ? admin::ready_checks(host_.id(), summary) : admin::live_checks(host_.id(), summary);
+    return admin::health_reply(path.substr(1), checks, admin::is_verbose(request));
   }
 
   /// Does not block. Of all probes, only those of one group may have to wait.

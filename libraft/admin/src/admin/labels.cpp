@@ -7,6 +7,12 @@
 
 namespace libraft::admin {
 
+Labels Labels::of_hosts() const {
+  Labels labels = *this;
+  labels.noun_ = "host ";
+  return labels;
+}
+
 std::string Labels::text(std::optional<NodeId> id) const {
   if (!id) return {};
   return names_ != nullptr ? names_->display_name(id) : std::to_string(id->value);
@@ -17,7 +23,7 @@ std::string Labels::protocol_name(NodeId id) const {
 }
 
 std::string Labels::in_words(NodeId id) const {
-  return names_ != nullptr ? names_->display_name(id) : "node " + std::to_string(id.value);
+  return names_ != nullptr ? names_->display_name(id) : noun_ + std::to_string(id.value);
 }
 
 std::string Labels::with_names(std::string sentence, std::span<const Peer> members) const {

@@ -18,6 +18,9 @@ class Labels {
  public:
   explicit Labels(const http::NodeNames* names) : names_(names) {}
 
+  /// Returns the same labels, but a member without a name is "host 1".
+  [[nodiscard]] Labels of_hosts() const;
+
   /// Empty for nullopt.
   [[nodiscard]] std::string text(std::optional<NodeId> id) const;
   /// The name from which the id is made, or the id in hexadecimal if that is unknown. Empty if there are no names.
@@ -33,6 +36,7 @@ class Labels {
 
  private:
   const http::NodeNames* names_;
+  const char* noun_ = "node ";
 };
 
 }  // namespace libraft::admin

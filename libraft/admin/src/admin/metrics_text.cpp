@@ -1,5 +1,7 @@
 #include "admin/metrics_text.hpp"
 
+#include "admin/diagnosis.hpp"
+
 #include <libraft/tls.hpp>
 
 #include <fmt/format.h>
@@ -7,9 +9,11 @@
 #include <algorithm>
 #include <chrono>
 #include <iterator>
+#include <map>
 #include <optional>
 #include <ranges>
 #include <string_view>
+#include <utility>
 
 namespace libraft::admin {
 namespace {
@@ -71,6 +75,9 @@ class Text {
   void of_option(std::string_view name, const std::string& follower, std::string_view option) {
     write("libraft_{}{{follower=\"{}\",option=\"{}\"}} 1\n", name, escaped(follower), escaped(option));
   }
+  void of_problem(const ProblemGuide& guide, const std::string& member, std::uint64_t value) {
+    write("libraft_problem{{kind=\"{}\",member=\"{}\"}} {}\n", guide.name, escaped(member), value);
+  }
   [[nodiscard]] std::string take() { return std::move(text_); }
 
  private:
@@ -97,32 +104,34 @@ void write_refusals(Text& out, const TlsRefusals& refusals) {
   out.labelled(kName, "reason", "read_only", refusals.read_only);
 }
 
-bool is_stall(Impairment impairment) {
-  return impairment != Impairment::none && impairment != Impairment::no_space;
+/// Of a node, or of any group of a host. The same alerts serve both.
+void write_problems(Text& out, const Diagnosis& diagnosis, const Labels& labels) {
+  std::map<std::pair<ProblemKind, NodeId>, std::uint64_t> counts;
+  for (const Problem& problem : diagnosis.problems()) {
+    std::uint64_t& count = counts[{problem.kind, problem.member}];
+    count = std::max<std::uint64_t>({count, problem.groups, 1});
+  }
+  out.begin("problem", "1 while a member has this problem; on a host, the number of its groups.", "gauge");
+  for (const auto& [key, count] : counts) out.of_problem(guide_to(key.first), labels.text(key.second), count);
+  const auto write = [&](std::string_view name, std::string_view help, auto... kinds) {
+    out.gauge(name, help, (diagnosis.has(kinds) || ...) ? 1 : 0);
+  };
+  write("repairing", "1 while the node repairs its stored data.", ProblemKind::repairing);
+  write("abstaining", "1 while the node abstains from votes or does not count for a majority.", ProblemKind::abstains);
+  write("stalled", "1 while the protocol, the disk, the state machine or the replication makes no progress.",
+        ProblemKind::stuck, ProblemKind::stalled_disk, ProblemKind::stalled_state_machine,
+        ProblemKind::stalled_replication, ProblemKind::stalled_log);
+  write("out_of_space", "1 while the volume has no room for more commands.", ProblemKind::no_space);
+  out.begin("build_info", "1 for the release of libraft.", "gauge");
+  out.labelled("build_info", "release", release(), 1);
 }
 
-/// Of a node, or of any group of a host. The same alerts serve both.
-struct Condition {
-  bool is_repairing = false;
-  bool abstains = false;
-  bool is_stalled = false;
-  bool is_out_of_space = false;
-  std::size_t divergences = 0;
-  std::optional<DiskSpace> space;
-};
-
-void write_condition(Text& out, const Condition& condition) {
-  out.gauge("repairing", "1 while the node repairs its stored data.", condition.is_repairing ? 1 : 0);
-  out.gauge("abstaining", "1 while the node abstains from votes or does not count for a majority.",
-            condition.abstains ? 1 : 0);
-  out.gauge("stalled", "1 while the disk, the state machine or the replication of the node makes no progress.",
-            condition.is_stalled ? 1 : 0);
-  out.gauge("out_of_space", "1 while the volume has no room for more commands.", condition.is_out_of_space ? 1 : 0);
-  out.gauge("divergences", "Known differences between the replicas of the cluster.", condition.divergences);
-  if (!condition.space) return;
-  out.gauge("free_bytes", "The free space of the volume.", condition.space->free_bytes);
-  out.gauge("reserve_bytes", "The part of the free space that is kept for the next snapshot.",
-            condition.space->reserve_bytes);
+void write_data(Text& out, std::size_t divergences, const std::optional<DiskSpace>& space) {
+  out.gauge("divergences", "Known differences between the replicas of the cluster.", divergences);
+  if (!space) return;
+  out.gauge("data_bytes", "The size of the log and the newest snapshot.", space->data_bytes);
+  out.gauge("free_bytes", "The free space of the volume.", space->free_bytes);
+  out.gauge("reserve_bytes", "The free space that the node wants for its next snapshot.", space->reserve_bytes);
 }
 
 void write_stranger(Text& out, NodeId stranger, const Labels& labels) {
@@ -149,15 +158,11 @@ void write_disagreements(Text& out, std::chrono::seconds clock_error, const std:
 
 void write_state(Text& out, const Status& status) {
   out.gauge("running", "1 if the node takes part in the cluster.", status.state == NodeState::running ? 1 : 0);
-  write_condition(out, {.is_repairing = !status.repair.empty(),
-                        .abstains = !status.abstention.empty(),
-                        .is_stalled = is_stall(status.impairment),
-                        .is_out_of_space = status.impairment == Impairment::no_space,
-                        .divergences = status.divergences.size(),
-                        .space = status.space});
+  write_data(out, status.divergences.size(), status.space);
   if (status.certificate_expiry) write_expiry(out, *status.certificate_expiry);
-  out.gauge("is_leader", "1 if the node leads.", status.role == Role::leader ? 1 : 0);
-  out.gauge("has_leader", "1 if the node knows the leader.", status.leader ? 1 : 0);
+  // A stuck node cannot notice that it has lost its leader or its followers.
+  out.gauge("is_leader", "1 if the node leads.", status.role == Role::leader && !status.is_stuck ? 1 : 0);
+  out.gauge("has_leader", "1 if the node knows the leader.", status.leader && !status.is_stuck ? 1 : 0);
   out.gauge("term", "The current term.", status.term.value);
   out.gauge("commit_index", "The last entry that the node knows to be committed.", status.commit.value);
   out.gauge("applied_index", "The last entry that the state machine has applied.", status.applied.value);
@@ -169,7 +174,7 @@ void write_state(Text& out, const Status& status) {
 }
 
 void write_followers(Text& out, const Status& status, const Labels& labels) {
-  if (status.progress.empty()) return;
+  if (status.progress.empty() || status.is_stuck) return;
   out.begin("follower_match_index", "The last entry that the follower is known to have.", "gauge");
   for (const PeerProgress& peer : status.progress) {
     out.of_follower("follower_match_index", labels.text(peer.id), peer.match.value);
@@ -257,6 +262,7 @@ void write_counters(Text& out, const Metrics& metrics) {
 
 std::string metrics_text(const Status& status, const Metrics& metrics, const Labels& labels) {
   Text out;
+  write_problems(out, Diagnosis(status, metrics, labels), labels);
   write_state(out, status);
   write_awaited(out, status.awaited_voters, labels);
   if (status.stranger) write_stranger(out, *status.stranger, labels);
@@ -268,7 +274,7 @@ std::string metrics_text(const Status& status, const Metrics& metrics, const Lab
   return out.take();
 }
 
-std::string metrics_text(const HostSummary& summary, const Labels& labels) {
+std::string metrics_text(NodeId host, const HostSummary& summary, const Labels& labels) {
   const auto count = [](const auto& counts, auto key) { return counts.contains(key) ? counts.at(key) : 0; };
   Text out;
   out.gauge("groups", "The number of groups on this host.", summary.groups);
@@ -287,14 +293,8 @@ std::string metrics_text(const HostSummary& summary, const Labels& labels) {
     out.gauge("placement_has_leader", "1 if the host knows the leader of the placement group.",
               summary.placement_leader ? 1 : 0);
   }
-  const auto is_stalled = [](const auto& each) { return is_stall(each.first); };
-  write_condition(out, {.is_repairing = summary.repairing != 0,
-                        .abstains = summary.abstaining != 0,
-                        .is_stalled = !summary.stalled_logs.empty() ||
-                                      std::any_of(summary.impairments.begin(), summary.impairments.end(), is_stalled),
-                        .is_out_of_space = summary.impairments.contains(Impairment::no_space),
-                        .divergences = summary.divergences,
-                        .space = summary.space});
+  write_problems(out, Diagnosis(host, summary, labels), labels);
+  write_data(out, summary.divergences, summary.space);
   out.gauge("entries_to_apply", "Committed entries that the state machines have yet to apply.",
             summary.entries_to_apply);
   write_disagreements(out, summary.clock_error, summary.option_differences, labels);

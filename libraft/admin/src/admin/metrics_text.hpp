@@ -12,6 +12,6 @@ namespace libraft::admin {
 
 [[nodiscard]] std::string metrics_text(const Status& status, const Metrics& metrics, const Labels& labels);
 /// Has no series for each group, so its size does not depend on their number.
-[[nodiscard]] std::string metrics_text(const HostSummary& summary, const Labels& labels);
+[[nodiscard]] std::string metrics_text(NodeId host, const HostSummary& summary, const Labels& labels);
 
 }  // namespace libraft::admin

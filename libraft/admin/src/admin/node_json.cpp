@@ -1,9 +1,9 @@
 #include "admin/node_json.hpp"
 
+#include "admin/diagnosis.hpp"
 #include "admin/health.hpp"
 #include "admin/option_pages.hpp"
 #include "admin/pending_change.hpp"
-#include "base/api/availability.hpp"
 
 #include <libraft/admin/admin_pages.hpp>
 #include <libraft/http/json.hpp>
@@ -48,13 +48,14 @@ void write_progress(json::Writer& out, const Status& status, const Labels& label
   out.end_object().member("mayFail", std::uint64_t{may_fail(status)});
 }
 
-void write_versions(json::Writer& out, const MemberVersions& versions) {
+void write_member_versions(json::Writer& out, const MemberVersions& versions) {
   out.member("newestClusterVersion", std::uint64_t{versions.newest.cluster})
       .member("newestStateMachineVersion", std::uint64_t{versions.newest.state_machine})
       .member("holdsVersions", versions.allowed < versions.newest.cluster);
 }
 
 void write_peers(json::Writer& out, const Status& status, const Labels& labels, const UrlOf& url_of) {
+  const Diagnosis diagnosis(status, {}, labels);
   out.key("peers").begin_array();
   const Configuration& members = status.configuration;
   for (const auto* group : {&members.voters, &members.learners}) {
@@ -62,6 +63,7 @@ void write_peers(json::Writer& out, const Status& status, const Labels& labels, 
       if (peer.id == status.identity.node) continue;
       out.begin_object()
           .member("id", labels.text(peer.id))
+          .member("node", hex_text(peer.id.value))
           .member("raftUrl", present_url(peer, status, url_of))
           .member("clientUrl", labels.client_url(peer.id));
       if (group == &members.learners) out.member("learner", true);
@@ -69,12 +71,15 @@ void write_peers(json::Writer& out, const Status& status, const Labels& labels, 
         if (follower.id != peer.id) continue;
         out.member("answers", follower.is_active);
         if (follower.availability != Availability::available) {
-          out.member("availability", to_string(follower.availability))
-              .member("problem", base::in_words(follower.availability));
+          out.member("availability", to_string(follower.availability));
+          const auto problem = std::ranges::find_if(diagnosis.problems(), [&peer](const Problem& each) {
+            return each.member == peer.id && each.kind != ProblemKind::diverged && each.kind <= ProblemKind::few_voters;
+          });
+          if (problem != diagnosis.problems().end()) out.bytes("problem", diagnosis.with_names(problem->cause));
         }
         if (follower.relayed_by != NodeId{}) out.member("relayedBy", labels.text(follower.relayed_by));
         if (follower.impairment != Impairment::none) out.member("impairment", to_string(follower.impairment));
-        if (follower.versions) write_versions(out, *follower.versions);
+        if (follower.versions) write_member_versions(out, *follower.versions);
       }
       out.end_object();
     }
@@ -116,6 +121,12 @@ void write_disagreements(json::Writer& out, std::chrono::seconds clock_error,
     out.member("value", difference.value).member("leaderValue", difference.leader_value).end_object();
   }
   out.end_array();
+}
+
+void write_versions(json::Writer& out, const Versions& cluster, const MemberVersions& own) {
+  out.member("clusterVersion", std::uint64_t{cluster.cluster})
+      .member("stateMachineVersion", std::uint64_t{cluster.state_machine});
+  write_member_versions(out, own);
 }
 
 std::string hex_text(std::uint64_t id) {
@@ -182,10 +193,12 @@ std::string members_json(const Status& status, const Labels& labels, const UrlOf
   return out.end_object().take().value_or("{}");
 }
 
-std::string status_json(const Status& status, const Metrics& metrics, const Labels& labels, const UrlOf& url_of) {
+std::string status_json(const Status& status, const Metrics& metrics, const Labels& labels, const UrlOf& url_of,
+                        std::vector<Work> work) {
   json::Writer out;
   out.begin_object()
       .member("nodeId", labels.text(status.identity.node))
+      .member("node", hex_text(status.identity.node.value))
       .member("state", role_word(status.role))
       .member("term", status.term.value)
       .member("leaderId", labels.text(status.leader))
@@ -210,14 +223,25 @@ std::string status_json(const Status& status, const Metrics& metrics, const Labe
   if (!status.divergences.empty()) write_divergences(out, status.divergences, labels);
   write_log(out, status);
   out.member("snapshotIndex", status.snapshot.index.value).member("snapshotsInstalled", metrics.snapshots_installed);
-  out.member("clusterVersion", std::uint64_t{status.versions.cluster})
-      .member("stateMachineVersion", std::uint64_t{status.versions.state_machine});
-  write_versions(out, status.own_versions);
+  write_versions(out, status.versions, status.own_versions);
   if (status.role == Role::leader) write_progress(out, status, labels);
   write_peers(out, status, labels, url_of);
   if (status.options != LiveOptions{}) write_options(out, status.options);
+  add_work(work, status, labels);
+  write_work(out, work, labels);
+  write_cluster(out, status);
+  Diagnosis(status, metrics, labels).write(out);
   out.end_object();
   return out.take().value_or("{}");
+}
+
+std::string problems_json(const Status& status, const Metrics& metrics, const Labels& labels) {
+  json::Writer out;
+  out.begin_object().member("nodeId", labels.text(status.identity.node));
+  write_cluster(out, status);
+  write_versions(out, status.versions, status.own_versions);
+  Diagnosis(status, metrics, labels).write(out);
+  return out.end_object().take().value_or("{}");
 }
 
 void write_replica(json::Writer& out, const Status& status, const Labels& labels, const UrlOf& url_of) {

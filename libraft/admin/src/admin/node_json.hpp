@@ -2,6 +2,7 @@
 #pragma once
 
 #include "admin/labels.hpp"
+#include "admin/progress.hpp"
 
 #include <libraft/configuration.hpp>
 #include <libraft/http/json.hpp>
@@ -24,9 +25,12 @@ using UrlOf = std::function<std::string(const Peer&)>;
 /// `unchanged` says why a request has changed nothing.
 [[nodiscard]] std::string members_json(const Status& status, const Labels& labels, const UrlOf& url_of,
                                        std::string_view unchanged = {});
-/// The answer of /raft/status. Only a leader tells how far the others are, and whether they answer.
+/// The answer of /raft/status. Only a leader tells how far the others are, and whether they answer. `work`
+/// is what the status does not show.
 [[nodiscard]] std::string status_json(const Status& status, const Metrics& metrics, const Labels& labels,
-                                      const UrlOf& url_of);
+                                      const UrlOf& url_of, std::vector<Work> work = {});
+/// The answer of /raft/problems.
+[[nodiscard]] std::string problems_json(const Status& status, const Metrics& metrics, const Labels& labels);
 /// The answer of /raft/verify.
 [[nodiscard]] std::string verification_json(const Verification& verification, const Labels& labels);
 
@@ -35,6 +39,8 @@ void write_replica(http::json::Writer& out, const Status& status, const Labels& 
 /// Writes the members about the clock and about options that differ, if there is anything to say.
 void write_disagreements(http::json::Writer& out, std::chrono::seconds clock_error,
                          const std::vector<OptionDifference>& differences, const Labels& labels);
+/// Writes the versions of the cluster, and those that a member supports.
+void write_versions(http::json::Writer& out, const Versions& cluster, const MemberVersions& own);
 /// Returns an id in 16 hexadecimal digits.
 [[nodiscard]] std::string hex_text(std::uint64_t id);
 /// Writes the members `cluster` and, once it is known to be committed, `founder`.
