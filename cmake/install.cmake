@@ -83,6 +83,11 @@ endif()
 if(TARGET libraft_admin)
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/libraft/admin/monitoring
     DESTINATION ${CMAKE_INSTALL_DATADIR}/libraft-cpp COMPONENT tools)
+  # The alerts link to it.
+  foreach(part IN ITEMS operating reference using)
+    install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/${part}
+      DESTINATION ${CMAKE_INSTALL_DATADIR}/libraft-cpp/manual COMPONENT tools)
+  endforeach()
 endif()
 
 # The CMake package. It includes FindAsio.cmake, because Debian's Asio has no CMake package.

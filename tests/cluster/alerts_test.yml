@@ -66,9 +66,9 @@ tests:
         expr: count by (alertname, instance, follower) (ALERTS{alertstate="firing"})
         exp_samples:
           - {labels: '{alertname="LibraftNodeFailed", instance="n3"}', value: 1}
-          - {labels: '{alertname="LibraftFollowerSilent", instance="n1", follower="n3"}', value: 1}
-          - {labels: '{alertname="LibraftFollowerRelayed", instance="n1", follower="n2"}', value: 1}
-          - {labels: '{alertname="LibraftFollowerBehind", instance="n1", follower="n2"}', value: 1}
+          - {labels: '{alertname="LibraftFollowerSilent", follower="n3"}', value: 1}
+          - {labels: '{alertname="LibraftFollowerRelayed", follower="n2"}', value: 1}
+          - {labels: '{alertname="LibraftFollowerBehind", follower="n2"}', value: 1}
           - {labels: '{alertname="LibraftStateMachineBehind", instance="n1"}', value: 1}
           - {labels: '{alertname="LibraftLeaderUnstable"}', value: 1}
           - {labels: '{alertname="LibraftSlowDisk", instance="n1"}', value: 1}
@@ -156,10 +156,9 @@ tests:
     input_series:
       - {series: 'libraft_stalled{job="kv", instance="n1"}', values: 1x60}
       - {series: 'libraft_out_of_space{job="kv", instance="n2"}', values: 1x60}
-      - {series: 'libraft_free_bytes{job="kv", instance="n2"}', values: 100x60}
-      - {series: 'libraft_reserve_bytes{job="kv", instance="n2"}', values: 100x60}
-      - {series: 'libraft_free_bytes{job="kv", instance="n3"}', values: 900x20 100x40}
-      - {series: 'libraft_reserve_bytes{job="kv", instance="n3"}', values: 100x60}
+      - {series: 'libraft_problem{job="kv", instance="n2", kind="space_low", member="n2"}', values: 1x60}
+      - {series: 'libraft_free_bytes{job="kv", instance="n3"}', values: 900-10x60}
+      - {series: 'libraft_data_bytes{job="kv", instance="n3"}', values: 0+10x60}
       - {series: 'libraft_certificate_expiry_timestamp_seconds{job="kv", instance="n1"}', values: 3600x60}
       - {series: 'libraft_certificate_expiry_timestamp_seconds{job="kv", instance="n3"}', values: 600x60}
     promql_expr_test:
@@ -272,8 +271,7 @@ tests:
       - {series: 'libraft_certificate_expiry_timestamp_seconds{job="shards", instance="h1"}', values: 600x60}
       - {series: 'libraft_stalled{job="shards", instance="h2"}', values: 1x60}
       - {series: 'libraft_out_of_space{job="shards", instance="h2"}', values: 1x60}
-      - {series: 'libraft_free_bytes{job="shards", instance="h2"}', values: 100x60}
-      - {series: 'libraft_reserve_bytes{job="shards", instance="h2"}', values: 100x60}
+      - {series: 'libraft_problem{job="shards", instance="h2", kind="space_low", member="2"}', values: 1x60}
       - {series: 'libraft_write_seconds_bucket{job="shards", instance="h2", le="0.1"}', values: 0+90x60}
       - {series: 'libraft_write_seconds_bucket{job="shards", instance="h2", le="0.25"}', values: 0+100x60}
       - {series: 'libraft_write_seconds_bucket{job="shards", instance="h2", le="+Inf"}', values: 0+100x60}
@@ -298,8 +296,66 @@ tests:
           - {labels: '{alertname="LibraftOutOfSpace", instance="h2"}', value: 1}
           - {labels: '{alertname="LibraftSpaceLow", instance="h2"}', value: 1}
           - {labels: '{alertname="LibraftSlowDisk", instance="h2"}', value: 1}
-          - {labels: '{alertname="LibraftFollowerSilent", instance="h3", follower="h4"}', value: 1}
-          - {labels: '{alertname="LibraftFollowerRelayed", instance="h3", follower="h1"}', value: 1}
-          - {labels: '{alertname="LibraftFollowerBehind", instance="h3", follower="h2"}', value: 1}
+          - {labels: '{alertname="LibraftFollowerSilent", follower="h4"}', value: 1}
+          - {labels: '{alertname="LibraftFollowerRelayed", follower="h1"}', value: 1}
+          - {labels: '{alertname="LibraftFollowerBehind", follower="h2"}', value: 1}
           - {labels: '{alertname="LibraftStateMachineBehind", instance="h3"}', value: 1}
           - {labels: '{alertname="LibraftPlacementNoLeader"}', value: 1}
+
+  - name: another program will have filled the volume of n1 in an hour, and n2 has no inodes
+    interval: 30s
+    input_series:
+      - {series: 'libraft_free_bytes{job="kv", instance="n1"}', values: 15000-100x40}
+      - {series: 'libraft_data_bytes{job="kv", instance="n1"}', values: 10x40}
+      - {series: 'libraft_problem{job="kv", instance="n2", kind="no_inodes", member="n2"}', values: 1x40}
+    promql_expr_test:
+      - eval_time: 15m
+        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="LibraftSpaceLow", instance="n1"}', value: 1}
+          - {labels: '{alertname="LibraftOutOfSpace", instance="n2"}', value: 1}
+
+  - name: the alert about a silent follower outlasts a change of the leader, and links to its section
+    interval: 30s
+    input_series:
+      - {series: 'libraft_follower_answers{job="kv", instance="n1", follower="n3"}', values: 0x5 stale}
+      - {series: 'libraft_follower_answers{job="kv", instance="n2", follower="n3"}', values: _x6 0x5}
+      - {series: 'libraft_problem{job="kv", instance="n1", kind="mismatch", member="n3"}', values: 1x5 stale}
+      - {series: 'libraft_problem{job="kv", instance="n2", kind="mismatch", member="n3"}', values: _x6 1x5}
+    promql_expr_test:
+      - eval_time: 3m
+        expr: ALERTS{alertstate="firing"}
+        exp_samples:
+          - labels: 'ALERTS{alertname="LibraftFollowerSilent", alertstate="firing", job="kv", follower="n3", severity="warning"}'
+            value: 1
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: LibraftWrongSettings
+        exp_alerts:
+          - exp_labels: {job: kv, member: n3, kind: mismatch, severity: warning}
+            exp_annotations:
+              summary: "The settings of n3 of kv do not fit its cluster: mismatch."
+              description: "'raftctl explain' names the setting. The label 'kind' says whether it is the cluster id, an address or the release, or whether a removed node still runs. Correct it, and keep the data."
+              runbook_url: file:///usr/share/libraft-cpp/manual/operating/on_call.md#libraftwrongsettings
+
+  - name: n3 listens on loopback
+    interval: 30s
+    input_series:
+      - {series: 'libraft_problem{job="kv", instance="n3", kind="loopback", member="n3"}', values: 1x20}
+    promql_expr_test:
+      - eval_time: 6m
+        expr: count by (alertname, member) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="LibraftWrongSettings", member="n3"}', value: 1}
+
+  - name: h3 listens on loopback, and a callback of h1 hangs
+    interval: 30s
+    input_series:
+      - {series: 'libraft_problem{job="shards", instance="h3", kind="loopback", member="3"}', values: 1x30}
+      - {series: 'libraft_problem{job="shards", instance="h1", kind="placement_blocked", member="1"}', values: 1x30}
+    promql_expr_test:
+      - eval_time: 11m
+        expr: count by (alertname, member) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="LibraftWrongSettings", member="3"}', value: 1}
+          - {labels: '{alertname="LibraftHostBlocked", member="1"}', value: 1}

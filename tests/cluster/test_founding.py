@@ -74,7 +74,7 @@ def test_a_second_cluster_without_writes_joins_the_real_one(cluster, storage, tr
 
 
 @matrix({"json-http-1", "wal-tcp-2"}, storage=STORAGES, transport=TRANSPORTS, founders=(1, 2))
-def test_a_second_cluster_with_a_write_fails_and_keeps_its_data(cluster, storage, transport, founders):
+def test_a_second_cluster_with_a_write_fails_and_keeps_its_data(cluster, shell, storage, transport, founders):
     values = grown(cluster, founders, 2 * founders + 1, storage, transport)
     wiped = cluster.nodes[:founders]
     others = found_second_cluster(cluster, wiped)
@@ -88,6 +88,11 @@ def test_a_second_cluster_with_a_write_fails_and_keeps_its_data(cluster, storage
         assert node.put("rogue", "again").status == 503
         assert node.admin("GET", "/readyz").status == 503
     values |= cluster.write_keys("new", 1, among=others)
+
+    shell.need("raftctl")
+    for command in ("explain", "status"):
+        report = shell.run("raftctl", "--endpoints", others[0].raft_url, command, status=1)
+        assert all(f"{node.name} has failed" in report for node in wiped)
 
     for node in wiped:
         node.stop()

@@ -152,7 +152,7 @@ def test_the_alerts_have_the_delay_and_the_advice_of_the_manual():
     for rule in source("libraft/admin/monitoring/alerts.yml").split("- alert: ")[1:]:
         delay = re.search(r"(?m)^ +for: (.*)", rule)
         in_rules.append((rule.split()[0], delay[1] if delay else "", re.search(r'description: "(.*)"', rule)[1]))
-        assert re.search(r"runbook_url: .*/on_call.md#(.*)", rule)[1] == rule.split()[0].lower()
+        assert re.search(r"runbook_url: .*/on_call.md#(\w+)", rule)[1] == rule.split()[0].lower()
 
     def plain(text):
         return re.sub(r"\[([^]]*)\]\([^)]*\)", r"\1", " ".join(text.split())).replace("`", "'")

@@ -14,10 +14,12 @@ SCENARIOS = Path(__file__).with_name("alerts_test.yml")
 ALERTS = re.findall("- alert: (.*)", (FOLDER / "alerts.yml").read_text())
 OF_NODES = {"LibraftNoLeader", "LibraftNodeFailed"}  # a host has alerts about its groups instead
 OF_HOSTS = {"LibraftGroupsWithoutLeader", "LibraftGroupsFailed", "LibraftGroupsUnhealthy", "LibraftPlacementNoLeader",
-            "LibraftReplicasSetAside"}
+            "LibraftReplicasSetAside", "LibraftHostBlocked"}
 # The first needs TLS, the second another cluster (see test_strangers.py), and the others have tests of their own.
 SOMETIMES = {"libraft_certificate_expiry_timestamp_seconds", "libraft_stranger", "libraft_option_differs",
              "libraft_awaits_voter"}
+DASHBOARD = (FOLDER / "dashboard.json").read_text()
+NODES_ROW, HOSTS_ROW = (DASHBOARD.index(title) for title in ("Nodes of a single group", "Hosts of many groups"))
 
 
 def names_in(text):
@@ -41,7 +43,7 @@ def test_the_metrics_of_a_node_are_valid_and_serve_the_dashboard_and_each_alert(
         shell.run(promtool, "check", "metrics", stdin=page.text)
 
     metrics = cluster.leader().admin("GET", "/metrics").text
-    assert names_in((FOLDER / "dashboard.json").read_text()) - names_in(metrics) == set()
+    assert names_in(DASHBOARD[:HOSTS_ROW]) - names_in(metrics) == set()
     assert alerts_that_can_fire("kv", metrics) == set(ALERTS) - OF_HOSTS
 
 
@@ -72,6 +74,7 @@ def test_the_metrics_of_a_host_are_valid_and_serve_each_alert(sandbox, shell):
 
     metrics = wait_for('follower_answers{follower="3"} 1', "placement_has_leader 1", "out_of_space 0")
     shell.run(promtool, "check", "metrics", stdin=metrics)
+    assert names_in(DASHBOARD[:NODES_ROW] + DASHBOARD[HOSTS_ROW:]) - names_in(metrics) == set()
     assert alerts_that_can_fire("shards", metrics) == set(ALERTS) - OF_NODES
 
     assert "libraft_option_differs" not in metrics
@@ -90,7 +93,7 @@ def test_the_alerts_fire_when_they_should(shell):
     shell.run(promtool, "test", "rules", SCENARIOS)
 
     # The queries of the dashboard, in the form of recording rules.
-    panels = json.loads((FOLDER / "dashboard.json").read_text())["panels"]
+    panels = [panel for panel in json.loads(DASHBOARD)["panels"] if panel["type"] != "row"]
     rules = [{"record": f"query_{number}", "expr": query.replace("$job", "orders").replace("$__rate_interval", "1m")}
              for number, query in enumerate(target["expr"] for panel in panels for target in panel["targets"])]
     (shell.cwd / "rules.json").write_text(json.dumps({"groups": [{"name": "dashboard", "rules": rules}]}))

@@ -30,7 +30,7 @@ def test_a_replacement_with_a_wrong_url_is_cancelled_and_costs_no_voter(cluster,
     assert "No change of the members is in progress." in raftctl(nodes, "cancel", status=1)
 
     raftctl(nodes, "replace", old.name, new.name, nowhere, "--no-wait")
-    assert f"The change removes {old.name} from the voters." in raftctl(nodes, "explain")
+    assert f"The change removes {old.name} from the voters." in raftctl(nodes, "explain", status=1)
     assert f"Voters that leave: {old.name}." in raftctl(nodes, "members")
     for words in (("remove", new.name), ("remove", other.name), ("add", new.name, nowhere, "--role", "learner"),
                   ("add", "n9", nowhere), ("replace", new.name, "n9", nowhere)):

@@ -26,7 +26,7 @@ def test_the_version_rises_when_the_last_hold_ends(cluster, kvserver, storage, t
     assert status["clusterVersion"] == FLOOR_VERSION
     assert {node["id"]: (node["newestClusterVersion"], node["holdsVersions"]) for node in status["nodes"]} == {
         "n1": (NEW_VERSION, True), "n2": (NEW_VERSION, False), "n3": (NEW_VERSION, False)}
-    assert f"The cluster stays at version {FLOOR_VERSION}: n1 holds it back" in raftctl(kvserver, holder, "status")
+    assert f"n1 keeps the cluster at version {FLOOR_VERSION}: it holds it back" in raftctl(kvserver, holder, "status")
 
     holder.stop()
     del holder.env["KV_HOLD_VERSION"]
