@@ -90,7 +90,6 @@
       <tab type="user" url="@ref testing" title="Testing"/>
       <tab type="user" url="@ref simulated_faults" title="Simulated faults"/>
       <tab type="user" url="@ref checks" title="Invariants"/>
-      <tab type="user" url="@ref explorer" title="Model checking"/>
     </tab>
     <tab type="modules" title="API reference" intro="The classes and functions of the public headers, grouped by task."/>
     <tab type="classlist" title="All classes" intro="All classes with a short description."/>

@@ -218,7 +218,8 @@ def test_the_commands_of_the_guides_to_the_tools_succeed(shell):
     # The guides show the output of longer runs, so it is not compared.
     less_work = {"--seeds 1000 ": "--seeds 4 ", "--seeds 100\n": "--seeds 2\n", "--minutes 10 ": "--minutes 0.01 ",
                  "--minutes 5": "--minutes 0.01"}
-    for guide in ("using/linearizability.md", "using/simulation.md", "internals/explorer.md", "using/transport.md"):
+    for guide in ("using/linearizability.md", "using/simulation.md", "../tests/explorer/README.md",
+                  "using/transport.md"):
         steps = documents.steps(documents.read(guide, less_work))
         assert steps, guide
         for step in steps:

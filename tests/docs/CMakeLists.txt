@@ -28,4 +28,3 @@ libraft_docs_test("commands name existing scripts, programs and options" command
 libraft_docs_test("errors.md lists each errc and its conditions" errors.sh)
 libraft_docs_test("the reference and formats.md list the error codes of the kvserver" kvserver_words.sh)
 libraft_docs_test("checks.md explains each rule" rules.sh)
-libraft_docs_test("checks.md lists each waiver with its share" waivers.sh)

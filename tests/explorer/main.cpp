@@ -1,4 +1,4 @@
-// raft_explore visits all states that a small cluster of real Cores can reach. docs/internals/explorer.md explains the
+// raft_explore visits all states that a small cluster of real Cores can reach. README.md beside it explains the
 // bounds and the output.
 #include "checks/invariant_names.hpp"
 #include "command_line.hpp"
