@@ -61,6 +61,11 @@ void append_configuration(Context& context, Configuration configuration) {
   state.configurations.append({id, std::move(configuration)});
   if (Leader* leader = context.leader()) {
     leader->followers.update(state.configuration(), state.self, id.index, context.now);
+    // Only recorded disks count. If these have only voted so far, the quorum check would fail at once.
+    for (const Peer& voter : state.configuration().voters) {
+      Progress* const progress = leader->followers.find(voter.id);
+      if (progress != nullptr && progress->disk() == Incarnation{}) progress->set_disk(voter.incarnation);
+    }
   }
 }
 
