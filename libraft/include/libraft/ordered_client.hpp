@@ -39,7 +39,8 @@ class ClientGate;
 /// not end it, because that command has run. Under overload, calls wait until their timeout.
 ///
 /// **Completion handlers** are those of RaftNode. They get their results in the order of the calls. To wait for one,
-/// pass `asio::use_future`. A cancelled call ends at once, but its command keeps its place.
+/// pass `asio::use_future`. A cancelled call ends at once. Its command keeps its place if a later call waits behind it.
+/// Otherwise it has one more election timeout, and ends the client if it has not run by then.
 ///
 /// **Thread safety.** Any thread may call any function. After the end of the node or host, calls get `errc::stopped`.
 ///

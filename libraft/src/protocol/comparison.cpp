@@ -70,6 +70,9 @@ void Comparison::on_rpc(const Context& context, const rpc::Rpc& rpc) {
 void Comparison::take(const Context& context, const VerifyWanted& request) {
   if (!context.leads()) return refuse(context, request, errc::not_leader);
   if (round_.term != context.status.term) abandon_poll(context);
+  const auto is_replaced = [&request](const VerifyWanted& each) { return each.number == request.number; };
+  std::erase_if(waiting_, is_replaced);
+  if (poll_) std::erase_if(poll_->requests, is_replaced);
   waiting_.push_back(request);
   on_time(context);
 }

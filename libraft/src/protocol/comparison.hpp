@@ -23,7 +23,7 @@ namespace libraft::protocol {
 /// Returns the failure of a replica of `group` that the majority has contradicted, with the steps for its operator.
 [[nodiscard]] LIBRAFT_EXPORT Failure failure_of_outvoted(const Divergence& divergence, GroupId group);
 
-/// Invariant: `poll_` exists only while this node leads in the term of `round_`. Each VerifyWanted gets one Verified.
+/// Invariant: `poll_` exists only while this node leads in the term of `round_`. Each open number gets one Verified.
 class Comparison {
  public:
   /// `origin` is a random number that no other core has used. `rpc_bytes_max` is the limit of the transport.

@@ -59,7 +59,7 @@ struct ChangeWanted {
 
 // The comparison of replicas.
 
-/// A user wants a comparison. Verified repeats the number.
+/// A user wants a comparison. Verified repeats the number. A second one with that number replaces the deadline.
 struct VerifyWanted {
   std::uint64_t number = 0;
   TimePoint deadline;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <unordered_map>
 
 namespace libraft::node {
 namespace {
@@ -67,11 +68,18 @@ Calls::Open* Callers::take(CallRequest&& request, std::error_code refusal, bool 
 }
 
 void Callers::drop_cancelled(TimePoint commands_until, const std::function<void(Calls::Open&)>& on_dropped) {
+  std::unordered_map<const ClientHandle*, std::uint64_t> awaited;  // the last call of each client that has a caller
   for (std::size_t slot = 0; slot < waiters_.size(); ++slot) {
-    if (!waiters_[slot].done.is_cancelled() || waiters_[slot].client) continue;
+    if (!waiters_[slot].client || waiters_[slot].done.is_cancelled()) continue;
+    std::uint64_t& last = awaited[waiters_[slot].client.get()];
+    last = std::max(last, calls_.at(slot).number);
+  }
+  for (std::size_t slot = 0; slot < waiters_.size(); ++slot) {
+    if (!waiters_[slot].done.is_cancelled()) continue;
     Calls::Open& open = calls_.at(slot);
     if (open.state == Calls::State::ended) continue;
     if (is_command(open.call.kind)) {
+      if (open.number < awaited[waiters_[slot].client.get()]) continue;
       open.deadline = std::min(open.deadline, commands_until);
       calls_.set_due(open, open.due_at);
     } else {

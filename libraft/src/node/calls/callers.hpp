@@ -56,8 +56,8 @@ class LIBRAFT_EXPORT Callers {
   [[nodiscard]] bool reserve(CallRequest& request, std::size_t bytes, std::size_t bytes_max);
   /// See Calls::add(). Returns null if the request only closes its client.
   Calls::Open* take(CallRequest&& request, std::error_code refusal, bool is_counted);
-  /// Ends the plain calls that are cancelled, after `on_dropped` has seen them. A command may go on until
-  /// `commands_until`, so that a cluster that works still executes it.
+  /// Ends the calls that are cancelled, after `on_dropped` has seen them. A command may go on until `commands_until`,
+  /// so that a cluster that works still executes it. It stays if a later call of its ordered client depends on it.
   void drop_cancelled(TimePoint commands_until, const std::function<void(Calls::Open&)>& on_dropped = {});
   /// Completes the calls that have ended.
   void answer();

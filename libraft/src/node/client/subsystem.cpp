@@ -165,7 +165,9 @@ void ClientSubsystem::on_handed_over(const protocol::ChangeHandedOver& verdict) 
 }
 
 void ClientSubsystem::on_verified(protocol::Verified verified) {
-  Completion<Verification> done = std::move(verifications_.extract(verified.number).mapped());
+  auto waiting = verifications_.extract(verified.number);
+  if (!waiting) return;  // its result has overtaken its cancellation
+  Completion<Verification> done = std::move(waiting.mapped());
   verified.result ? done({}, *std::move(verified.result)) : end_with(done, verified.result.error());
 }
 
@@ -180,6 +182,9 @@ void ClientSubsystem::on_notice(Notice& notice) {
     submissions_.on_restored();
   } else if (std::holds_alternative<CallsCancelled>(notice)) {
     pending_.drop_cancelled();
+    for (const auto& [number, done] : verifications_) {
+      if (done.is_cancelled()) node_.events.post(protocol::VerifyWanted{number, TimePoint::min()});
+    }
   } else if (auto* answered = std::get_if<QueryAnswered>(&notice)) {
     pending_.on_query_answered(answered->id, std::move(answered->answer), answered->seen);
   } else if (const auto* backup = std::get_if<BackupOpened>(&notice)) {
