@@ -136,4 +136,19 @@ TEST_CASE_METHOD(Forking, "a forked child keeps a descriptor of the program that
   ::close(own);
 }
 
+TEST_CASE_METHOD(Forking, "a program that has closed the descriptor of a lock keeps the file that gets its number") {
+  const int other = ::open("/dev/null", O_RDONLY);
+  const int number = ::dup(other);  // the lowest one that is free
+  ::close(number);
+  std::unique_ptr<FileLock> lock = posix_file_system()->lock(folder / "lock").value();
+  REQUIRE(::fcntl(number, F_GETFD) != -1);
+  REQUIRE(::dup2(other, number) == number);
+  const pid_t child = ::fork();
+  if (child == 0) ::_exit(::fcntl(number, F_GETFD) == -1 ? 1 : 0);
+  CHECK(has_exited_well(child));
+  lock.reset();
+  CHECK(::close(number) == 0);
+  ::close(other);
+}
+
 }  // namespace libraft::test::calls

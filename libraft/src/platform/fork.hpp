@@ -4,6 +4,7 @@
 #include <libraft/export.hpp>
 
 #include <atomic>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -65,7 +66,8 @@ void set_lock_unused(const std::string& path, bool is_unused);
 void close_in_forks(int socket);
 
 /// Owns a descriptor with a flock(2). While the lock is in use, a child of fork() closes its copy, so that the end of
-/// this process releases the lock.
+/// this process releases the lock. A lock of fcntl(2) needs no such handler. But a daemon would not inherit it, and a
+/// program that only reads the file, as for a backup, would release it.
 struct LockedDescriptor {
   explicit LockedDescriptor(int locked);
   ~LockedDescriptor();
@@ -77,6 +79,8 @@ struct LockedDescriptor {
 
   int number;  ///< negative in such a child
   std::atomic<bool> is_unused = false;
+  /// A daemon may close all descriptors, and get the number again for a file of its own.
+  std::pair<std::uint64_t, std::uint64_t> inode;
 };
 #endif
 

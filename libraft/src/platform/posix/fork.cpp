@@ -14,33 +14,33 @@
 namespace libraft::platform {
 namespace {
 
+/// Returns zeros for a descriptor that is not open.
+std::pair<std::uint64_t, std::uint64_t> inode_of(int descriptor) {
+  struct stat now {};
+  if (::fstat(descriptor, &now) != 0) return {};
+  return {now.st_dev, now.st_ino};
+}
+
 /// Nobody takes a socket off the list: a number that was closed and used again has another inode. A file system reuses
 /// its inodes, so a lock is listed only while the library owns its descriptor.
 struct Inheritance {
-  struct Inode {
-    dev_t device = 0;
-    ino_t number = 0;  ///< zero for none
-  };
-
   /// Calls only functions that are async-signal-safe.
   void enter_child() {
     ++forks;
     for (std::size_t descriptor = 0; descriptor < kept.size(); ++descriptor) {
-      const Inode inode = kept[descriptor];
-      struct stat now {};
-      if (inode.number == 0 || ::fstat(static_cast<int>(descriptor), &now) != 0) continue;
-      if (now.st_dev == inode.device && now.st_ino == inode.number) ::close(static_cast<int>(descriptor));
+      const int number = static_cast<int>(descriptor);
+      if (kept[descriptor].second != 0 && kept[descriptor] == inode_of(number)) ::close(number);
     }
     kept.clear();
     for (LockedDescriptor* const lock : locks) {
-      if (lock->number >= 0 && !lock->is_unused) ::close(std::exchange(lock->number, -1));
+      if (!lock->is_unused && lock->inode == inode_of(lock->number)) ::close(std::exchange(lock->number, -1));
     }
     mutex.unlock();
   }
 
   unsigned forks = 0;  // changes only while a process has one thread
   std::mutex mutex;
-  std::vector<Inode> kept;  // the sockets, by descriptor
+  std::vector<std::pair<std::uint64_t, std::uint64_t>> kept;  // the sockets, by descriptor
   std::vector<LockedDescriptor*> locks;
 };
 
@@ -60,13 +60,12 @@ unsigned fork_count() {
 }
 
 void close_in_forks(int socket) {
-  struct stat now {};
-  if (::fstat(socket, &now) != 0) return;
+  if (socket < 0) return;
   Inheritance& state = inheritance();
   const auto at = static_cast<std::size_t>(socket);
   const std::lock_guard lock(state.mutex);
   if (state.kept.size() <= at) state.kept.resize(at + 1);
-  state.kept[at] = {now.st_dev, now.st_ino};
+  state.kept[at] = inode_of(socket);
 }
 
 void set_lock_unused(const std::string& path, bool is_unused) {
@@ -76,7 +75,7 @@ void set_lock_unused(const std::string& path, bool is_unused) {
   }
 }
 
-LockedDescriptor::LockedDescriptor(int locked) : number(locked) {
+LockedDescriptor::LockedDescriptor(int locked) : number(locked), inode(inode_of(locked)) {
   const std::lock_guard guard(inheritance().mutex);
   inheritance().locks.push_back(this);
 }
@@ -85,7 +84,7 @@ LockedDescriptor::LockedDescriptor(int locked) : number(locked) {
 LockedDescriptor::~LockedDescriptor() {
   const std::lock_guard guard(inheritance().mutex);
   std::erase(inheritance().locks, this);
-  if (number < 0) return;
+  if (inode != inode_of(number)) return;
   if (!is_unused) ::flock(number, LOCK_UN);
   ::close(number);
 }
