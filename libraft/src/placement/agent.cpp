@@ -1,11 +1,10 @@
 #include "placement/agent.hpp"
 
-#include "base/descent.hpp"
 #include "base/peer_address.hpp"
 #include "base/to_size.hpp"
 #include "core/members.hpp"
 #include "placement/standing.hpp"
-#include "placement/verdict.hpp"
+#include "placement/survey.hpp"
 
 #include <libraft/error.hpp>
 
@@ -18,7 +17,7 @@ namespace {
 using State = GroupEntry::State;
 
 /// The writes of a group wait for its handover, which shares the processor with the others.
-constexpr std::size_t kHandoversOfRound = 128;
+constexpr std::size_t kHandoversMax = 128;
 
 /// Returns true if the members of a leader are committed, and do not change.
 bool is_settled(const Status& status) {
@@ -27,9 +26,13 @@ bool is_settled(const Status& status) {
          status.configuration_at.index <= status.commit && status.commit != LogIndex{};
 }
 
-/// Returns true if the volume has stayed full for NodeOptions::no_space_max.
-bool has_lacked_space(const Status& status) {
-  return status.failure && status.failure->error == errc::no_space;
+/// Returns true if a failed replica should start again: its volume was full, or it has never served. An operator looks
+/// at any other failure first.
+bool may_start_again(const Status& status, const GroupEntry& entry) {
+  const NodeId self = status.identity.node;
+  const bool is_new = entry.state == State::founding || !entry.members.has(self) ||
+                      (status.applied == LogIndex{} && status.snapshot != LogId{});
+  return status.failure && entry.needs(self) && (is_new || status.failure->error == errc::no_space);
 }
 
 /// Returns an available voter that `may_lead` accepts: the preferred one, or else another one for each group.
@@ -52,16 +55,6 @@ NodeId successor_of(const Status& leader, const GroupEntry& entry, const Cluster
     return contains(entry.future().voters, host) && attributes_of(members, host).priority != 0 &&
            !map.is_in_maintenance(host);
   });
-}
-
-/// A new member begins with a snapshot, so the entries before that may be only on the hosts that the group has left.
-/// They have left in the order of `leavers`, and each may continue the log of an earlier one.
-bool is_held_for_reader(const Status& status, const GroupEntry& entry, const ClusterMap& map) {
-  if (!entry.awaits_reader() || status.state != NodeState::running || status.applied < entry.held_from) return false;
-  const auto self = std::find(entry.leavers.begin(), entry.leavers.end(), status.identity.node);
-  const auto lives = [&map](NodeId host) { return !map.find(host)->is_dead; };
-  return status.log_start.index < entry.held_from ||
-         (self != entry.leavers.end() && std::any_of(entry.leavers.begin(), self, lives));
 }
 
 /// The only voter of the placement group confirms its own reads (§6.4), also on an old image of its disk. Another host
@@ -91,23 +84,16 @@ std::size_t count_of(const Steps& steps) {
 class Agent::Round {
  public:
   Round(Agent& agent, const ClusterMap& map, const Local& local)
-      : agent_(agent),
-        map_(map),
-        local_(local),
-        self_(agent.self_.host),
-        may_restart_(local.now >= agent.restart_at_),
-        orphaned_before_(agent.orphaned_since_),
-        moves_before_(agent.moves_) {}
+      : agent_(agent), map_(map), local_(local), self_(agent.self_.host) {}
 
   Steps run() {
     steps_.may_be_outdated = may_be_outdated(map_, local_);
     for (const auto& [id, host] : map_.hosts) {
       if (host.is_in_maintenance) steps_.in_maintenance.push_back(id);
+      has_new_maintenance_ = has_new_maintenance_ || host.is_in_maintenance != agent_.map_.is_in_maintenance(id);
     }
-    std::erase_if(agent_.next_handovers_at_, [this](const auto& each) { return each.second <= local_.now; });
     if (local_.placement != nullptr && local_.placement->role == Role::leader)
       hand_over_for_maintenance(*local_.placement, {});
-    agent_.voters_.begin_round(map_, local_.now);
     std::vector<GroupId> pending;
     for (const GroupId group : groups_to_look_at()) {
       if (look_at(group)) pending.push_back(group);
@@ -115,8 +101,6 @@ class Agent::Round {
     steps_.all_forgotten = map_.forgotten;
     // No group is placed before the hosts have joined, so none gets the id of one that they have.
     if (!agent_.is_known_to(map_) && !has_unreported_ && local_.is_sweep) steps_.commands.emplace_back(agent_.self_);
-    // These come last, so that the next round repeats one that an exception has ended.
-    agent_.in_maintenance_ = steps_.in_maintenance;
     agent_.pending_ = std::move(pending);
     agent_.map_ = ClusterMap(map_);
     return std::move(steps_);
@@ -128,9 +112,11 @@ class Agent::Round {
     groups.insert(groups.end(), agent_.pending_.begin(), agent_.pending_.end());
     groups.insert(groups.end(), local_.groups.begin(), local_.groups.end());
     if (local_.is_sweep) {
-      for (const auto& [group, told] : agent_.told_) groups.push_back(group);  // the replica may be gone
+      for (const auto& [group, memory] : agent_.replicas_) {
+        if (group != GroupId{}) groups.push_back(group);  // the replica may be gone
+      }
     }
-    std::sort(groups.begin(), groups.end());
+    std::ranges::sort(groups);
     groups.erase(std::unique(groups.begin(), groups.end()), groups.end());
     return groups;
   }
@@ -138,41 +124,38 @@ class Agent::Round {
   /// Returns true if the next round must look at the group again.
   [[nodiscard]] bool look_at(GroupId group) {
     const std::size_t steps_before = count_of(steps_);
-    const std::size_t led_before = steps_.led.size();
     const bool was_waiting = std::exchange(steps_.is_waiting, false);
-    agent_.orphaned_since_.erase(group);
-    agent_.moves_.erase(group);
     const GroupEntry* const entry = map_.find(group);
     const std::optional<Seen> seen = local_.look_at(group);
-    if (!seen || seen->status.state != NodeState::running) agent_.told_.erase(group);
+    bool is_open = entry != nullptr && entry->needs(self_);
     if (seen) {
-      look_at_present(group, *seen);
-    } else if (entry != nullptr) {
-      look_at_absent(group, *entry);
-      if (map_.groups.find(group) == nullptr) steps_.forgotten.push_back(group);
+      Memory& memory = agent_.replicas_[group];
+      before_ = std::exchange(memory, {{}, {}, memory.told, memory.hand_over_at});
+      if (seen->status.state != NodeState::running) memory.told = {};
+      if (seen->is_busy) ++handovers_;
+      look_at_present(group, *seen, entry != nullptr && entry->state == State::wanted ? nullptr : entry);
+      is_open = entry == nullptr || seen->status.state != NodeState::running || seen->is_busy || seen->is_ahead ||
+                memory.doubted_since.has_value();
+    } else {
+      agent_.replicas_.erase(group);
+      if (entry != nullptr) look_at_absent(group, *entry);
+      if (entry != nullptr && map_.groups.find(group) == nullptr) steps_.forgotten.push_back(group);
     }
-    if (steps_.led.size() == led_before) agent_.voters_.forget(group);
-    const bool is_open =
-        seen ? entry == nullptr || seen->status.state != NodeState::running : entry != nullptr && entry->needs(self_);
-    const bool is_pending =
-        is_open || steps_.is_waiting || count_of(steps_) != steps_before || agent_.orphaned_since_.contains(group);
+    const bool is_pending = is_open || steps_.is_waiting || count_of(steps_) != steps_before;
     steps_.is_waiting = steps_.is_waiting || was_waiting;
     return is_pending;
   }
 
   void look_at_absent(GroupId group, const GroupEntry& entry, bool is_restart = false) {
+    // The host may have data that do not start.
     if (must_leave(entry, self_)) {
-      return steps_.removals.push_back({group,
-                                        Removal::Fate::set_aside,
-                                        "it does not start, and the placement no longer lists it",
-                                        {},
-                                        entry.revision});
+      const Verdict verdict = verdict_on({ReplicaFacts::kUnknownHistory, ReplicaFacts::kLeaver});
+      return steps_.removals.push_back({group, verdict, {}, entry.revision});
     }
     if (!entry.needs(self_) || entry.state == State::restoring) return;
     if (entry.state == State::recovering) return steps_.recoveries.push_back({group, entry.founder});
-    if (const Result<bool> is_declined = entry.members.has(self_) ? local_.is_declined(group) : false;
-        !is_declined || *is_declined) {
-      if (is_declined && entry.state == State::running && !contains(entry.decliners, self_))
+    if (entry.members.has(self_) && local_.is_declined(group)) {
+      if (entry.state == State::running && !contains(entry.decliners, self_))
         steps_.commands.emplace_back(DeclineGroup{group, self_, true});
       return;
     }
@@ -182,30 +165,31 @@ class Agent::Round {
                                 entry.founder, is_restart});
   }
 
-  void look_at_present(GroupId group, const Seen& seen) {
+  void look_at_present(GroupId group, const Seen& seen, const GroupEntry* entry) {
     const Status& status = seen.status;
-    const GroupEntry* entry = map_.find(group);
-    if (entry != nullptr && entry->state == State::wanted) entry = nullptr;
     if (entry != nullptr && contains(entry->decliners, self_))
       steps_.commands.emplace_back(DeclineGroup{group, self_, false});
     // A host must be able to give a replica up, above all if its volume is full.
-    const bool is_unwanted = entry != nullptr && (entry->state == State::deleted || must_leave(*entry, self_));
+    const bool is_leaver = entry != nullptr && must_leave(*entry, self_);
+    const bool is_unwanted = is_leaver || (entry != nullptr && entry->state == State::deleted);
     if (status.state < NodeState::running && !(is_unwanted && waits_for_space(status))) {
       has_unreported_ = has_unreported_ || entry == nullptr;
       steps_.is_waiting = steps_.is_waiting || seen.is_foreign || seen.is_quarantined;
       return;
     }
     const bool is_survivor = entry != nullptr && entry->state == State::recovering && entry->needs(self_);
-    if (is_survivor && history_of(seen) != entry->founder) return steps_.recoveries.push_back({group, entry->founder});
-    if (std::optional<Verdict> verdict = verdict_on(seen, entry)) {
+    if (is_survivor && !seen.is_ahead && history_of(seen) != entry->founder)
+      return steps_.recoveries.push_back({group, entry->founder});
+    const ReplicaFacts facts = facts_of(seen, entry, map_);
+    if (Verdict verdict = verdict_on(facts); verdict.fate != Fate::stays) {
       has_unreported_ = has_unreported_ || entry == nullptr;
-      if (verdict->fate == Removal::Fate::deleted && entry != nullptr && is_held_for_reader(status, *entry, map_))
-        return;
-      if (verdict->needs_patience && !has_waited_in_vain(group)) return;
-      const LogIndex revision = entry != nullptr && must_leave(*entry, self_) ? entry->revision : LogIndex{};
-      return steps_.removals.push_back(
-          {group, verdict->fate, std::move(verdict->reason), status.identity.incarnation, revision});
+      if (verdict.fate == Fate::doubted) verdict = verdict_on(facts.with(ReplicaFacts::kWaited, has_waited(group)));
+      if (verdict.fate == Fate::doubted) return;
+      const LogIndex revision = is_leaver ? entry->revision : LogIndex{};
+      return steps_.removals.push_back({group, std::move(verdict), status.identity.incarnation, revision});
     }
+    // It only serves the reader, until that has moved on.
+    if (verdict_on({facts.is, facts.flags & ~std::uint32_t{ReplicaFacts::kHeld}}).fate != Fate::stays) return;
     if (seen.is_quarantined && !seen.is_foreign && steps_.may_be_outdated) {
       steps_.is_waiting = true;
     } else if (seen.is_quarantined || seen.is_foreign) {
@@ -215,44 +199,23 @@ class Agent::Round {
       steps_.histories.emplace_back(group, entry != nullptr ? entry->founder : Incarnation{});
     }
     if (entry == nullptr) return adopt(status);
-    if (has_lacked_space(status) && may_restart_) {
-      agent_.restart_at_ = local_.now + agent_.patience_;
-      return look_at_absent(group, *entry);
-    }
+    if (may_start_again(status, *entry)) return look_at_absent(group, *entry);
     if (status.state != NodeState::running || !status.repair.empty()) return;
-    if (may_have_heard_stranger(seen, *entry) && has_waited_in_vain(group)) {
-      agent_.orphaned_since_.erase(group);
+    if (may_have_heard_stranger(seen, *entry) && has_waited(group)) {
+      agent_.replicas_[group].doubted_since.reset();
       return look_at_absent(group, *entry, true);
     }
     tell(group, status, *entry);
     if (!entry->target && entry->members.has(self_) && status.applied >= entry->seen_at &&
         is_held_for_reader(status, *entry, map_))
       steps_.commands.emplace_back(ReleaseLeavers{group, entry->revision});
-    if (entry->state != State::running || entry->target || must_leave(*entry, self_)) steps_.is_waiting = true;
+    if (entry->state != State::running || entry->target || is_leaver) steps_.is_waiting = true;
     if (!knows_leader(status) || !status.address_mismatch.empty()) give_addresses(group, status);
-    if (status.role == Role::leader) return lead(group, status, *entry);
-    // A placement that was recovered from an older copy may lack the host of the leader, which then cannot read it.
-    const Peer* const leader = knows_leader(status) ? core::find(status.configuration, *status.leader) : nullptr;
-    if (leader != nullptr && map_.lineage != Lineage{} && map_.find(leader->id) == nullptr)
-      steps_.commands.emplace_back(ReportHost{leader->id, for_map({*leader}, status).front().address});
-  }
-
-  [[nodiscard]] ReportGroup report_of(const Status& status, LogIndex commit, LogIndex revision = {}) const {
-    const Configuration& members = status.configuration;
-    std::vector<Peer> voters = for_map(members.voters, status);
-    std::vector<Peer> learners = for_map(members.learners, status);
-    return {status.identity.group, std::move(voters), std::move(learners), members.founder, commit, revision};
-  }
-
-  /// The map takes the address of a host that it lacks from a report. If the group has its addresses from before a move
-  /// of this host, they may be those of the original of a copy (decision 70).
-  [[nodiscard]] std::vector<Peer> for_map(std::vector<Peer> peers, const Status& status) const {
-    const HostEntry* const host = map_.find(self_);
-    const Peer* const member = core::find(status.configuration, self_);
-    const bool has_moved = host != nullptr && (host->has_moved || !status.address_mismatch.empty());
-    if (!has_moved || (member != nullptr && base::is_same_place(member->address, host->address))) return peers;
-    for (Peer& peer : peers) peer.address.resize(base::without_place(peer.address).size());
-    return peers;
+    if (status.role != Role::leader) return;
+    steps_.led.push_back(group);
+    if (seen.is_busy) agent_.replicas_[group].move = before_.move;
+    if (!hand_over_for_maintenance(status, entry->leader) && !seen.is_busy && !seen.is_ahead)
+      lead(group, status, *entry);
   }
 
   /// An empty replica that hears of a history founds no other (§3.8), but a message does not say whether its sender is
@@ -275,10 +238,9 @@ class Agent::Round {
   }
 
   /// Returns true if each round has called it for the group, for as long as the patience lasts.
-  [[nodiscard]] bool has_waited_in_vain(GroupId group) {
-    const auto before = orphaned_before_.find(group);
-    const TimePoint since = before == orphaned_before_.end() ? local_.now : before->second;
-    agent_.orphaned_since_.emplace(group, since);
+  [[nodiscard]] bool has_waited(GroupId group) {
+    const TimePoint since = before_.doubted_since.value_or(local_.now);
+    agent_.replicas_[group].doubted_since = since;
     return local_.now - since >= agent_.patience_;
   }
 
@@ -286,18 +248,20 @@ class Agent::Round {
     const Configuration& members = status.configuration;
     if (status.state != NodeState::running || members.founder == Incarnation{} || status.is_removed) return;
     has_unreported_ = true;
-    steps_.commands.emplace_back(
-        report_of(status, status.role == Role::leader && is_settled(status) ? status.commit : LogIndex{}));
+    report(status, status.role == Role::leader && is_settled(status) ? status.commit : LogIndex{});
+  }
+
+  void report(const Status& status, LogIndex commit, LogIndex revision = {}) {
+    steps_.commands.emplace_back(report_of(map_, status, commit, revision));
   }
 
   void tell(GroupId group, const Status& status, const GroupEntry& entry) {
     const Told told{status.identity.incarnation, entry.leader, entry.held_from};
-    Told& before = agent_.told_[group];
+    const Told before = std::exchange(agent_.replicas_[group].told, told);
     const bool is_new = before.node != told.node;
-    if (is_new || before.leader != told.leader || steps_.in_maintenance != agent_.in_maintenance_)
+    if (is_new || before.leader != told.leader || has_new_maintenance_)
       steps_.preferences.emplace_back(group, told.leader);
     if (told.held_from != (is_new ? LogIndex{} : before.held_from)) steps_.holds.emplace_back(group, told.held_from);
-    before = told;
   }
 
   /// Returns true if it begins a transfer. One that fails holds the writes up, so the next one waits.
@@ -313,50 +277,30 @@ class Agent::Round {
     if (std::none_of(voters.begin(), voters.end(), may_lead)) return false;
     steps_.must_hand_over = steps_.is_waiting = true;
     const NodeId heir = heir_of(leader, preferred, may_lead);
-    if (heir == NodeId{} || steps_.transfers.size() >= kHandoversOfRound) return false;
-    if (!agent_.next_handovers_at_.try_emplace(group, local_.now + agent_.patience_ / 2).second) return false;
+    TimePoint& due_at = agent_.replicas_[group].hand_over_at;
+    if (heir == NodeId{} || handovers_ >= kHandoversMax || local_.now < due_at) return false;
+    due_at = local_.now + agent_.patience_ / 2;
+    ++handovers_;
     steps_.transfers.emplace_back(group, heir);
     return true;
   }
 
   void lead(GroupId group, const Status& status, const GroupEntry& entry) {
     const Configuration& members = status.configuration;
-    steps_.led.push_back(group);
-    const bool is_of_entry = entry.state == State::running && members.founder == entry.founder;
-    if (is_of_entry) agent_.voters_.look(map_, entry, status, steps_.commands);
-    if (hand_over_for_maintenance(status, entry.leader)) return;
-    if (is_of_entry && entry.target) return move(group, status, entry);
-    // A placement that has replaced the one of this recovery knows only the survivor. It must learn of the other
-    // members although their change is open, or it could remove a host that the quorum needs.
-    if (entry.state == State::recovering && members.founder == entry.founder && members.goal &&
-        members.outgoing_voters.empty() && status.configuration_at.index <= status.commit) {
-      steps_.commands.emplace_back(report_of(status, status.commit));
-    }
-    if (members.goal) return cancel_if_forgotten(group, status, entry);
-    // An empty replica waits until the map names the founder, and the next configuration may wait for that replica.
-    if (entry.state == State::founding && !is_settled(status) && status.commit != LogIndex{} &&
-        replica_set_of(members.voters, members.learners) == entry.members && members.outgoing_voters.empty()) {
-      steps_.commands.emplace_back(report_of(status, status.commit));
-    }
-    if (!is_settled(status)) return;
-    // A placement that was recovered from an older copy may have missed a recovery of the group.
-    if (base::supersedes(members.founder, entry.founder)) {
-      steps_.commands.emplace_back(ReplaceGroup{group, entry.founder, members.founder, self_});
-      return;
-    }
-    const ReplicaSet present = replica_set_of(members.voters, members.learners);
-    // Such a placement may also have placed a group anew that runs elsewhere, or missed that a new history has spread.
     const bool is_expected = members.founder == entry.founder;
+    const bool is_of_entry = entry.state == State::running && is_expected;
+    if (is_of_entry && entry.target) return move(group, status, entry);
+    if (members.goal) return cancel_if_forgotten(group, status, entry);
+    const ReplicaSet present = replica_set_of(members.voters, members.learners);
+    // An empty replica waits until the map names the founder, and the next configuration may wait for that replica.
+    const bool has_first_members = entry.state == State::founding && status.commit != LogIndex{} &&
+                                   present == entry.members && members.outgoing_voters.empty();
+    if (!is_settled(status)) return has_first_members ? report(status, status.commit) : void();
     const bool is_awaited =
         entry.state == State::founding || (entry.state != State::running && (is_expected || entry.members.has(self_)));
-    if (entry.state == State::restoring && is_expected && present != entry.members) {
-      // Only a report of the first member ends a restore. The present members follow it.
-      steps_.commands.emplace_back(
-          ReportGroup{group, peers_of(entry.members.voters, members), {}, entry.founder, LogIndex{1}, {}});
-    }
     const bool is_news = is_of_entry ? present != entry.members || entry.seen_at == LogIndex{} : is_awaited;
     if (is_news && status.commit > entry.seen_at) {
-      steps_.commands.emplace_back(report_of(status, status.commit));
+      report(status, status.commit);
     } else if (const Membership goal = goal_of(present, members); is_of_entry && !core::is_reached(members, goal)) {
       steps_.changes.push_back({group, goal, status.configuration_at});  // a host has another address
     }
@@ -378,18 +322,15 @@ class Agent::Round {
       is_forgotten = is_forgotten || (joins && host != nullptr && host->state == HostEntry::State::removed);
       if (!joins) before.learners.push_back(learner);
     }
-    if (is_stuck && is_forgotten && members.outgoing_voters.empty() && has_waited_in_vain(group))
+    if (is_stuck && is_forgotten && members.outgoing_voters.empty() && has_waited(group))
       steps_.changes.push_back({group, std::move(before), status.configuration_at});
   }
 
   /// A deposed leader could report members that its successor has changed, and hosts would delete replicas that the
   /// group needs. So a leader first confirms its term (§6.4). Each later leader then reads this target, or a newer one.
   void move(GroupId group, const Status& status, const GroupEntry& entry) {
-    Move& move = agent_.moves_[group] = {entry.revision, status.term};
-    const auto before = moves_before_.find(group);
-    if (before != moves_before_.end() && before->second.revision == move.revision && before->second.term == move.term) {
-      move = before->second;
-    }
+    const bool goes_on = before_.move && before_.move->revision == entry.revision && before_.move->term == status.term;
+    Move& move = agent_.replicas_[group].move.emplace(goes_on ? *before_.move : Move{entry.revision, status.term});
     if (!move.is_confirmed) return steps_.confirmations.push_back(group);
     const Configuration& members = status.configuration;
     // A leader that removes itself steps down with commands in flight, and may never learn their outcome.
@@ -412,7 +353,7 @@ class Agent::Round {
       steps_.transfers.emplace_back(group, entry.leader);
       return;
     }
-    steps_.commands.emplace_back(report_of(status, status.commit, entry.revision));
+    report(status, status.commit, entry.revision);
   }
 
   [[nodiscard]] Membership goal_of(const ReplicaSet& hosts, const Configuration& present) const {
@@ -436,10 +377,10 @@ class Agent::Round {
   const ClusterMap& map_;
   const Local& local_;
   const NodeId self_;
-  const bool may_restart_;
-  const std::map<GroupId, TimePoint> orphaned_before_;
-  const std::map<GroupId, Move> moves_before_;
+  Memory before_;  // of the replica that it looks at
   Steps steps_;
+  std::size_t handovers_ = 0;  // that are open, or begin
+  bool has_new_maintenance_ = false;
   bool has_unreported_ = false;
 };
 
@@ -464,7 +405,8 @@ Steps Agent::decide(const ClusterMap& map, const Local& local) {
 }
 
 void Agent::on_confirmed(GroupId group) {
-  if (const auto move = moves_.find(group); move != moves_.end()) move->second.is_confirmed = true;
+  const auto found = replicas_.find(group);
+  if (found != replicas_.end() && found->second.move) found->second.move->is_confirmed = true;
 }
 
 }  // namespace libraft::placement

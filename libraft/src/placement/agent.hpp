@@ -2,14 +2,13 @@
 //
 // It keeps no plan. Each round looks at the map and the replicas anew, so any step may fail or be cut off by a crash.
 // A round looks at the groups that have changed, and at those that needed a step the last time. Only a sweep looks at
-// all replicas, and finds what no change of the map tells, such as a new leader or a failure.
+// all replicas, and finds what no change tells, such as a follower that has fallen silent.
 #pragma once
 
 #include "placement/map/cluster_map.hpp"
-#include "placement/voter_watch.hpp"
+#include "placement/verdict.hpp"
 
 #include <libraft/export.hpp>
-#include <libraft/result.hpp>
 #include <libraft/status.hpp>
 
 #include <functional>
@@ -17,7 +16,6 @@
 #include <optional>
 #include <set>
 #include <span>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -34,17 +32,10 @@ struct NewReplica {
 
 /// A replica that must stop.
 struct Removal {
-  enum class Fate {
-    deleted,    ///< its data are provably redundant
-    set_aside,  ///< if it has any
-    forked,     ///< set aside as one that may have gone on without its group
-  };
-
   GroupId group;
-  Fate fate = Fate::set_aside;
-  std::string reason = {};  ///< continues "... because"
-  Incarnation seen = {};    ///< of the node that the agent has looked at, or zero. Another one must stay.
-  LogIndex revision = {};   ///< if not zero, send LeaveGroup afterwards
+  Verdict verdict;
+  Incarnation seen = {};   ///< of the node that the agent has looked at, or zero. Another one must stay.
+  LogIndex revision = {};  ///< if not zero, send LeaveGroup afterwards
 };
 
 struct Steps {
@@ -77,20 +68,13 @@ struct Steps {
 
 class LIBRAFT_EXPORT Agent {
  public:
-  /// What a round knows about a replica.
-  struct Seen {
-    Status status;
-    Incarnation founder = {};     ///< if the node knows it to be committed
-    bool is_quarantined = false;  ///< see node::Provenance
-    bool is_foreign = false;      ///< the host has had it under another placement, which it has left
-    bool awaits_cluster = false;  ///< see CoreStatus
-  };
+  using Seen = SeenReplica;
   /// What a round knows about the host.
   struct Local {
-    std::span<const GroupId> groups;  ///< those that it has gained or lost since the last round; in a sweep, all
+    std::span<const GroupId> groups;  ///< whose replicas have changed since the last round; in a sweep, all
     std::function<std::optional<Seen>(GroupId)> look_at;
     /// Returns true if the user has removed the replica, and has not created it again.
-    std::function<Result<bool>(GroupId)> is_declined;
+    std::function<bool(GroupId)> is_declined;
     TimePoint now;
     const Status* placement = nullptr;  ///< of the node of the placement group
     bool is_sweep = true;
@@ -98,15 +82,11 @@ class LIBRAFT_EXPORT Agent {
     bool is_placement_new = false;  ///< the host has recovered or joined its placement since its start
   };
 
-  /// A replica that the map does not list is set aside when it has heard of no leader for `patience`. One that has
-  /// failed on a full volume starts again at that interval.
-  Agent(JoinHost self, Duration patience, std::optional<Duration> replace_after = {})
-      : self_(std::move(self)), patience_(patience), voters_({replace_after, patience, patience / 2}) {}
+  /// `patience` is the time of ReplicaFacts::kWaited.
+  Agent(JoinHost self, Duration patience) : self_(std::move(self)), patience_(patience) {}
 
   /// Returns true if a change of `map` may concern any replica.
   [[nodiscard]] bool needs_sweep(const ClusterMap& map) const;
-  /// See VoterWatch::has_suspects().
-  [[nodiscard]] bool has_suspects() const { return voters_.has_suspects(); }
   /// `map` has all commands that were committed when the last round ended. The statuses are newer still.
   [[nodiscard]] Steps decide(const ClusterMap& map, const Local& local);
   void on_confirmed(GroupId group);
@@ -125,21 +105,22 @@ class LIBRAFT_EXPORT Agent {
     NodeId leader;
     LogIndex held_from;
   };
+  /// What a look at a replica leaves for the next one. The first two end unless that look renews them.
+  struct Memory {
+    std::optional<TimePoint> doubted_since;
+    std::optional<Move> move;
+    Told told;
+    TimePoint hand_over_at = TimePoint::min();  ///< for the maintenance of this host
+  };
   class Round;
 
   [[nodiscard]] bool is_known_to(const ClusterMap& map) const;
 
   const JoinHost self_;
   const Duration patience_;
-  VoterWatch voters_;
-  ClusterMap map_;                // of the last round
-  std::vector<GroupId> pending_;  // the next round looks at them again
-  TimePoint restart_at_ = TimePoint::min();
-  std::map<GroupId, TimePoint> orphaned_since_;
-  std::map<GroupId, Move> moves_;
-  std::map<GroupId, Told> told_;
-  std::vector<NodeId> in_maintenance_;              // as in the last round
-  std::map<GroupId, TimePoint> next_handovers_at_;  // for the maintenance of this host
+  ClusterMap map_;                      // of the last round
+  std::vector<GroupId> pending_;        // the next round looks at them again
+  std::map<GroupId, Memory> replicas_;  // the placement group too
 };
 
 }  // namespace libraft::placement

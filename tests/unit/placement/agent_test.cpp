@@ -1,6 +1,7 @@
 // The agent of host 1, without nodes: the test supplies the status of its replica of group 1.
 #include "placement/agent.hpp"
 
+#include "placement/survey.hpp"
 #include "support/catch.hpp"
 
 #include <libraft/error.hpp>
@@ -8,6 +9,8 @@
 #include <array>
 #include <chrono>
 #include <set>
+#include <utility>
+#include <vector>
 
 namespace libraft::placement {
 namespace {
@@ -34,11 +37,13 @@ struct OneReplica {
     now += later;
     map.groups.put({1}, entry);
     const std::array groups{GroupId{1}};
-    const auto look_at = [this](GroupId) {
-      return Agent::Seen{replica, replica.configuration.founder, is_quarantined, false, awaits_cluster};
-    };
-    return agent.decide(
-        map, {groups, look_at, [](GroupId) { return false; }, now, &placement, true, unreachable, is_placement_new});
+    Agent::Seen seen{replica, replica.configuration.founder, is_quarantined, false, awaits_cluster, is_busy};
+    const Survey survey = survey_of(map, seen);
+    seen.is_ahead = survey.is_ahead;
+    Steps steps = agent.decide(map, {groups, [&seen](GroupId) { return seen; }, [](GroupId) { return false; }, now,
+                                     &placement, true, unreachable, is_placement_new});
+    steps.commands.insert(steps.commands.begin(), survey.corrections.begin(), survey.corrections.end());
+    return steps;
   }
 
   Agent agent{JoinHost{{1}, {}, 10}, kAgentPatience};
@@ -49,6 +54,7 @@ struct OneReplica {
   bool is_placement_new = false;
   bool is_quarantined = false;
   bool awaits_cluster = false;
+  bool is_busy = false;
   std::set<NodeId> unreachable;
   TimePoint now;
 };
@@ -207,7 +213,7 @@ TEST_CASE_METHOD(OneReplica, "a host sets a replica from an older disk aside whe
   CHECK(round().removals.empty());
   const Steps steps = round(kAgentPatience);
   REQUIRE(steps.removals.size() == 1);
-  CHECK(steps.removals.front().fate == Removal::Fate::set_aside);
+  CHECK(steps.removals.front().verdict.fate == Fate::set_aside);
 }
 
 TEST_CASE_METHOD(OneReplica, "a host removes a replica that waits for a repair only if it has left its group") {
@@ -224,14 +230,62 @@ TEST_CASE_METHOD(OneReplica, "a host removes a replica that waits for a repair o
   CHECK(round(kAgentPatience).removals.size() == 1);
 }
 
-TEST_CASE_METHOD(OneReplica, "a replica that has failed on a full volume starts again at intervals") {
+TEST_CASE_METHOD(OneReplica, "a failed replica starts again only if its volume was full, or it has never served") {
   replica.state = NodeState::failed;
-  replica.failure = Failure{errc::no_space, "the storage could not be formatted"};
+  replica.failure = Failure{errc::state_machine_failed, "it has thrown"};
+  replica.applied = {5};
+  CHECK(round().creations.empty());
+  SECTION("its volume was full") {
+    replica.failure = Failure{errc::no_space, "the storage could not be formatted"};
+  }
+  SECTION("a move is adding it") {
+    entry.target = std::exchange(entry.members, {{{2}, {3}, {4}}});
+  }
+  SECTION("it could not restore its first snapshot") {
+    replica.snapshot = replica.log_last;
+    replica.applied = {};
+  }
   CHECK(round().creations.size() == 1);
-  CHECK(round(kAgentPatience / 2).creations.empty());
-  CHECK(round(kAgentPatience / 2).creations.size() == 1);
-  replica.failure = Failure{errc::io_error, "the storage could not be formatted"};
-  CHECK(round(kAgentPatience).creations.empty());
+}
+
+TEST_CASE_METHOD(OneReplica, "of the leavers that could have gone on together, the first one keeps its data") {
+  for (std::uint64_t id = 1; id <= 5; ++id) map.hosts[{id}] = {};
+  entry.members = {{{3}, {4}, {5}}};
+  entry.leavers = {{1}, {2}};
+  const auto fate = [this](Duration later = {}) {
+    const Steps steps = round(later);
+    return steps.removals.empty() ? Fate::stays : steps.removals.front().verdict.fate;
+  };
+  CHECK(fate() == Fate::stays);
+  SECTION("the other one stays away") {
+    CHECK(fate(kAgentPatience) == Fate::forked);
+  }
+  SECTION("the other one has been judged") {
+    entry.leavers = {{1}};
+    CHECK(fate() == Fate::deleted);
+  }
+  SECTION("the other one is lost with its host") {
+    entry.leavers = {{1}};
+    map.hosts[{2}].state = HostEntry::State::removed;
+    CHECK(fate(kAgentPatience) == Fate::forked);
+  }
+  SECTION("they go on right now") {
+    entry.leavers = {{1}};
+    replica.leader = NodeId{2};
+    CHECK(fate() == Fate::forked);
+  }
+}
+
+TEST_CASE_METHOD(OneReplica, "a leader takes no step while its confirmation is open, and keeps the result") {
+  replica.role = Role::leader;
+  entry.target = {{{1}, {2}, {4}}};
+  CHECK(round().confirmations.size() == 1);
+  is_busy = true;
+  const Steps waiting = round();
+  CHECK((waiting.confirmations.empty() && waiting.changes.empty()));
+  agent.on_confirmed({1});
+  is_busy = false;
+  CHECK(round().changes.size() == 1);
 }
 
 TEST_CASE_METHOD(OneReplica, "a replica that waits for space to start stays, unless the placement has moved it") {
@@ -242,7 +296,7 @@ TEST_CASE_METHOD(OneReplica, "a replica that waits for space to start stays, unl
   CHECK((waiting.removals.empty() && waiting.creations.empty()));
   entry.members = {{{2}, {3}, {4}}};
   entry.leavers = {{1}};
-  CHECK(round().removals.at(0).fate == Removal::Fate::set_aside);
+  CHECK(round().removals.at(0).verdict.fate == Fate::set_aside);
   replica.impairment = Impairment::none;
   CHECK(round().removals.empty());
 }
@@ -289,6 +343,37 @@ TEST_CASE_METHOD(OneReplica, "a replica without a leader gets the address of a h
   CHECK(steps.addresses.front().second == Peer{{3}, "elsewhere"});
   replica.leader = NodeId{2};
   CHECK(round().addresses.empty());
+}
+
+TEST_CASE_METHOD(OneReplica, "a replica on a copy gives the map no address, even before the map knows of the move") {
+  map.hosts[{1}] = {.address = "copy"};
+  map.lineage.founder = {9};
+  replica.leader = NodeId{3};
+  replica.address_mismatch = "it has moved";
+  map.apply(round().commands, {2}, kPlacementVersion);
+  REQUIRE(map.find(NodeId{3}) != nullptr);
+  CHECK(map.find(NodeId{3})->address.empty());
+}
+
+TEST_CASE_METHOD(OneReplica, "a replica on a copy gets only addresses that the map vouches for") {
+  replica.address_mismatch = "it has moved";
+  map.hosts[{2}] = {.address = "copy"};
+  std::vector<Peer> expected{{{2}, "copy"}};
+  SECTION("the host has moved") {
+    map.hosts[{2}].has_moved = true;
+  }
+  SECTION("the group has no address of the host") {
+    replica.configuration.voters.at(1).address.clear();
+  }
+  SECTION("the map has refused the stored address") {
+    map.hosts[{2}].address = expected.front().address = "";
+  }
+  SECTION("the host has stayed") {
+    expected.front().address = "host";
+  }
+  std::vector<Peer> given;
+  for (const std::pair<GroupId, Peer>& each : round().addresses) given.push_back(each.second);
+  CHECK(given == expected);  // none for host 3, which the map lacks
 }
 
 TEST_CASE_METHOD(OneReplica, "the map learns the founder of a new group whose next configuration waits for a replica") {

@@ -49,14 +49,13 @@ struct MappedGroup {
     return choose_survivors(findings, healthy);
   }
   /// Judges a replica of host 1 with three voters.
-  [[nodiscard]] std::optional<Removal::Fate> fate_of(Incarnation founder) {
-    Agent::Seen seen{{}, founder};
+  [[nodiscard]] Fate fate_of(Incarnation founder) {
+    SeenReplica seen{{}, founder};
     seen.status.identity.node = {1};
     seen.status.state = NodeState::running;
     seen.status.log_last = {{20}, {2}};
     seen.status.configuration.voters = {{{1}, "a"}, {{2}, "b"}, {{3}, "c"}};
-    const std::optional<Verdict> verdict = verdict_on(seen, &entry());
-    return verdict ? std::optional(verdict->fate) : std::nullopt;
+    return verdict_on(facts_of(seen, &entry(), map)).fate;
   }
 
   ClusterMap map;
@@ -85,9 +84,8 @@ TEST_CASE_METHOD(MappedGroup, "the map takes one recovery of a history, and no r
 }
 
 TEST_CASE_METHOD(MappedGroup, "a host deletes a replica only if its own history has removed it or was deleted") {
-  using Fate = Removal::Fate;
   const Incarnation other = base::child_of(kFirstHistory, Descent::restore, {7});
-  CHECK(!fate_of(kFirstHistory));
+  CHECK(fate_of(kFirstHistory) == Fate::stays);
   CHECK(fate_of(other) == Fate::set_aside);
   SECTION("after a move") {
     set(&GroupEntry::members, {{{2}, {3}, {4}}});
