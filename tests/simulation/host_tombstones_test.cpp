@@ -24,8 +24,9 @@ TEST_CASE("a new replica begins in the term of the removed one and has no vote i
     REQUIRE(scene.fleet.run_until([&host] { return !host.is_busy(); }, kPatience));
   };
   std::vector<placement::Removal> removals{
-      {kCutGroup, placement::Removal::Fate::set_aside, "a test wants it", before.identity.incarnation}};
-  complete(is_set_aside ? host.local()->remove_placed(removals) : host.local()->remove({kCutGroup}));
+      {kCutGroup, {placement::Fate::set_aside, "a test wants it"}, before.identity.incarnation}};
+  hosting::Removals& of_host = host.cluster()->removals();
+  complete(is_set_aside ? of_host.remove_placed(removals) : of_host.remove({kCutGroup}));
   host.crash();
   host.start();
   REQUIRE(scene.fleet.run_until([&host] { return host.local() != nullptr; }, kPatience));

@@ -19,18 +19,14 @@ task::Task<Result<GroupTable::Claim>> GroupTable::claim(std::vector<GroupId> gro
   std::sort(groups.begin(), groups.end());
   groups.erase(std::unique(groups.begin(), groups.end()), groups.end());
   const auto is_claimed = [this](GroupId group) { return claimed_.contains(group); };
-  while (true) {
-    const task::Future<task::Done> released = released_.next();
-    {
-      const std::lock_guard lock(mutex_);
-      if (is_closed_) co_return errc::stopped;
-      if (std::none_of(groups.begin(), groups.end(), is_claimed)) {
-        claimed_.insert(groups.begin(), groups.end());
-        break;
-      }
-    }
-    co_await released.get();
-  }
+  bool is_taken = false;
+  co_await released_.until([&] {
+    const std::lock_guard lock(mutex_);
+    is_taken = !is_closed_ && std::ranges::none_of(groups, is_claimed);
+    if (is_taken) claimed_.insert(groups.begin(), groups.end());
+    return is_taken || is_closed_;
+  });
+  if (!is_taken) co_return errc::stopped;
   co_return Claim(*this, std::move(groups));
 }
 
@@ -54,20 +50,13 @@ void GroupTable::release(std::span<const GroupId> groups) {
 }
 
 task::Task<task::Done> GroupTable::close() {
-  {
-    const std::lock_guard lock(mutex_);
-    is_closed_ = true;
-  }
+  const std::lock_guard lock(mutex_);
+  is_closed_ = true;
   released_.notify();
-  while (true) {
-    const task::Future<task::Done> released = released_.next();
-    {
-      const std::lock_guard lock(mutex_);
-      if (claimed_.empty()) break;
-    }
-    co_await released.get();
-  }
-  co_return task::Done();
+  return released_.until([this] {
+    const std::lock_guard later(mutex_);
+    return claimed_.empty();
+  });
 }
 
 void GroupTable::add(Replica replica) {
@@ -75,13 +64,13 @@ void GroupTable::add(Replica replica) {
   const std::lock_guard lock(mutex_);
   reserved_.erase(group);
   replicas_.emplace(group, std::move(replica));
-  note_change(group);
+  add_change(group);
 }
 
 void GroupTable::erase(const Replica& replica) {
   const std::lock_guard lock(mutex_);
   if (replicas_.erase(replica.group) == 0) return;
-  note_change(replica.group);
+  add_change(replica.group);
   if (claimed_.contains(replica.group)) reserved_.insert(replica.group);  // a restart must find its room again
   add_metrics(replica.node->metrics(), erased_);
   erased_.requests_waiting = 0;
@@ -112,7 +101,19 @@ std::vector<GroupId> GroupTable::groups() const {
 }
 
 void GroupTable::note_change(GroupId group) {
-  if (changes_.size() < kChangesMax) changes_.push_back(group);
+  const std::lock_guard lock(mutex_);
+  add_change(group);
+}
+
+void GroupTable::add_change(GroupId group) {
+  if (group != GroupId{} && changes_.size() < kChangesMax && std::ranges::count(changes_, group) == 0)
+    changes_.push_back(group);
+  if (wake_) wake_();
+}
+
+void GroupTable::watch(std::function<void()> wake) {
+  const std::lock_guard lock(mutex_);
+  wake_ = std::move(wake);
 }
 
 std::vector<GroupId> GroupTable::take_changes() {

@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -83,7 +84,11 @@ class LIBRAFT_EXPORT GroupTable : public std::enable_shared_from_this<GroupTable
   /// Returns the ids in ascending order.
   [[nodiscard]] std::vector<GroupId> groups() const;
 
-  /// Returns groups that were added or erased since the last call, but only a few hundred.
+  /// A replica, or the work on it, has changed. The placement group only wakes.
+  void note_change(GroupId group);
+  /// Calls `wake` after each change, under the lock. It may be empty.
+  void watch(std::function<void()> wake);
+  /// Returns groups that have changed since the last call, but only a few hundred.
   [[nodiscard]] std::vector<GroupId> take_changes();
 
   /// Asks `group` for a snapshot when its turn has come. It never blocks.
@@ -94,7 +99,7 @@ class LIBRAFT_EXPORT GroupTable : public std::enable_shared_from_this<GroupTable
   static constexpr std::size_t kChangesMax = 256;
 
   void release(std::span<const GroupId> groups);
-  void note_change(GroupId group);
+  void add_change(GroupId group);
   void begin_snapshots();
 
   const HostBudget budget_;
@@ -104,6 +109,7 @@ class LIBRAFT_EXPORT GroupTable : public std::enable_shared_from_this<GroupTable
   std::map<GroupId, Replica> replicas_;
   Metrics erased_;
   std::vector<GroupId> changes_;
+  std::function<void()> wake_;
   std::set<GroupId> claimed_;
   std::set<GroupId> reserved_;  // claimed groups that will get a replica
   bool is_closed_ = false;

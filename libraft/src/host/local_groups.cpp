@@ -1,4 +1,3 @@
-// How the groups of a host start and stop. removals.cpp has the rest of LocalGroups.
 #include "host/local_groups.hpp"
 
 #include "base/api/live_options.hpp"
@@ -9,12 +8,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <exception>
-#include <set>
 #include <utility>
 
 namespace libraft::hosting {
 namespace {
+
+/// After slow callbacks for this long, the other tasks of the lane get a turn.
+constexpr std::chrono::milliseconds kStartsOfTurn{50};
 
 /// Takes the place of a state machine that could not be made, so that its node fails and the host shows why.
 class MissingMachine final : public StateMachine {
@@ -64,8 +66,10 @@ StopOptions stop_at_once() {
 LocalGroups::LocalGroups(HostSetup given, Process& of_host)
     : setup(std::move(given)), process(of_host), budget(shared_budget_of(setup.budget)) {}
 
-void LocalGroups::log(LogLevel level, std::string_view line) const {
-  if (setup.logger->is_enabled(level)) setup.logger->log(level, base::printable(line));
+std::function<void()> LocalGroups::watcher_of(GroupId group) const {
+  return [weak = std::weak_ptr(table), group] {
+    if (const auto groups = weak.lock()) groups->note_change(group);
+  };
 }
 
 // The start and the end.
@@ -82,14 +86,12 @@ Expected<> LocalGroups::open() {
     const std::lock_guard lock(*mutex);  // each folder has a thread
     if (also) also(group);
   };
-  std::string remarks;
-  if (auto done = store.open(options, remarks); !done) return done;
-  if (!remarks.empty()) log(LogLevel::warning, remarks);
+  if (auto done = store.open(options); !done) return done;
   if (auto done = records.open(); !done) return done;
   return process.listen();
 }
 
-std::vector<GroupId> LocalGroups::stored_groups() const {
+std::vector<GroupId> LocalGroups::stored_groups() {
   std::vector<GroupId> groups = store.logs()->groups();
   for (const GroupId group : records.set_aside().unsettled()) std::erase(groups, group);
   return groups;
@@ -103,7 +105,6 @@ Task<Expected<>> LocalGroups::start_stored() {
                                  setup.budget.groups_max));
   }
   process.watch(table, store.logs());
-  stored_count_ = groups.size();
   for (const GroupId group : groups) {
     Expected<> done = co_await start(group, stored_, nullptr);
     if (!done) co_return done;
@@ -115,24 +116,15 @@ Task<Expected<>> LocalGroups::start_stored() {
   co_return {};
 }
 
-std::optional<std::size_t> LocalGroups::loaded() const {
-  const std::size_t started = window_->started(*stored_);
-  return started < stored_count_ ? std::optional(started) : std::nullopt;
-}
-
 Task<task::Done> LocalGroups::close() {
-  window_->close();
-  const std::lock_guard lock(replays_mutex_);
   is_closed_ = true;
-  for (const auto& [group, replay] : replays_) {
-    if (const auto node = replay.lock()) node->stop(stop_at_once(), task::completion_of({}));
-  }
+  window_->close();
   return table->close();
 }
 
 Task<Expected<>> LocalGroups::stop(StopOptions options) {
-  std::vector<Replica> replicas = table->contents().replicas;
-  Expected<> outcome = co_await drop(std::move(replicas), options);
+  const std::vector<GroupId> groups = table->groups();
+  Expected<> outcome = co_await stop_nodes(groups, options);
   process.close();
   store.close();
   co_return outcome;
@@ -142,27 +134,19 @@ Task<Expected<>> LocalGroups::stop_groups() {
   const Result<GroupTable::Claim> claim = co_await table->claim(table->groups());
   if (!claim) co_return stop_failure();
   are_groups_stopped_ = true;
-  co_return co_await drop(replicas_of(claim->groups()), stop_at_once());
+  co_return co_await stop_nodes(claim->groups(), stop_at_once());
 }
 
 Task<Expected<>> LocalGroups::resume_groups() {
   if (!are_groups_stopped_.exchange(false)) co_return {};
-  const Result<GroupTable::Claim> claim = co_await table->claim(store.logs()->groups());
-  if (!claim) co_return stop_failure();
-  Expected<> done = reserve(claim->groups());
-  if (!done) co_return done;
-  co_return co_await start_new(claim->groups(), {});
+  co_return co_await create(store.logs()->groups(), {}, {});
 }
 
-std::vector<Replica> LocalGroups::replicas_of(Groups groups) const {
+Task<Expected<>> LocalGroups::stop_nodes(Groups groups, StopOptions options) {
   std::vector<Replica> replicas;
   for (const GroupId group : groups) {
     if (Replica replica = table->find(group); replica.node) replicas.push_back(std::move(replica));
   }
-  return replicas;
-}
-
-Task<Expected<>> LocalGroups::drop(std::vector<Replica> replicas, StopOptions options) {
   const std::vector<task::Future<std::error_code>> ends(replicas.size());
   for (std::size_t i = 0; i < replicas.size(); ++i) {
     replicas[i].node->stop(options, task::completion_of(ends[i]));
@@ -190,30 +174,29 @@ Task<Expected<>> LocalGroups::drop(std::vector<Replica> replicas, StopOptions op
 Task<Expected<>> LocalGroups::create(std::vector<GroupId> groups, CreateOptions options) {
   if (placement::contains(groups, GroupId{}))
     co_return failed(errc::invalid_argument, "the id of a group must not be 0");
-  const Result<GroupTable::Claim> claim = co_await table->claim(std::move(groups));
-  if (!claim) co_return stop_failure();
-  Expected<> done = reserve(claim->groups());
-  if (done && (options.groups_exist || records.set_aside().has_lost_log()))
-    done = records.note_founded(claim->groups());
-  if (!done) co_return done;
-  co_return co_await start_new(claim->groups(), {});
+  const bool exist = options.groups_exist || records.set_aside().has_lost_log();
+  co_return co_await create(groups, exist ? Groups(groups) : Groups(), {});
 }
 
-Task<Expected<>> LocalGroups::create_placed(std::span<const placement::NewReplica> replicas) {
-  std::vector<placement::NewReplica> sorted(replicas.begin(), replicas.end());
-  std::sort(sorted.begin(), sorted.end(), [](const auto& a, const auto& b) { return a.group < b.group; });
+Task<Expected<>> LocalGroups::create_placed(std::vector<placement::NewReplica> replicas) {
+  std::ranges::sort(replicas, {}, &placement::NewReplica::group);
   std::vector<GroupId> groups;
   std::vector<GroupId> existing;
-  for (const placement::NewReplica& replica : sorted) {
+  for (const placement::NewReplica& replica : replicas) {
     groups.push_back(replica.group);
     if (replica.founders.empty()) existing.push_back(replica.group);
   }
+  co_return co_await create(std::move(groups), existing, replicas);
+}
+
+Task<Expected<>> LocalGroups::create(std::vector<GroupId> groups, Groups existing,
+                                     std::span<const placement::NewReplica> placed) {
   const Result<GroupTable::Claim> claim = co_await table->claim(std::move(groups));
   if (!claim) co_return stop_failure();
   Expected<> done = reserve(claim->groups());
   if (done) done = records.note_founded(existing);
   if (!done) co_return done;
-  co_return co_await start_new(claim->groups(), sorted);
+  co_return co_await start_new(claim->groups(), placed);
 }
 
 Expected<> LocalGroups::reserve(Groups groups) {
@@ -223,23 +206,24 @@ Expected<> LocalGroups::reserve(Groups groups) {
 }
 
 Task<Expected<>> LocalGroups::start_new(Groups groups, std::span<const placement::NewReplica> placed) {
-  if (auto done = records.end_decline(groups); !done) co_return done;
-  std::vector<Replica> ended = replicas_of(groups);
-  std::set<GroupId> restarted;
-  for (const placement::NewReplica& replica : placed) {
-    if (replica.is_restart) restarted.insert(replica.group);
+  if (auto done = records.declined().erase(groups); !done) co_return done;
+  std::vector<GroupId> ended;
+  for (std::size_t i = 0; i < groups.size(); ++i) {
+    const Replica replica = table->find(groups[i]);
+    const bool is_restart = !placed.empty() && placed[i].is_restart;
+    if (replica.node && (is_restart || replica.node->state() > NodeState::running)) ended.push_back(groups[i]);
   }
-  std::erase_if(ended, [&restarted](const Replica& each) {
-    return each.node->status().state <= NodeState::running && !restarted.contains(each.group);
-  });
-  Expected<> outcome = co_await drop(std::move(ended), stop_at_once());
+  Expected<> outcome = co_await stop_nodes(ended, stop_at_once());
   const Batch batch = window_->begin_batch();
+  TimePoint turn_at = process.now();
   for (std::size_t i = 0; i < groups.size(); ++i) {
     if (table->find(groups[i]).node) continue;
-    const placement::NewReplica* const replica = placed.empty() ? nullptr : &placed[i];
-    const Expected<> done = co_await start(groups[i], batch, replica);
+    const Expected<> done = co_await start(groups[i], batch, placed.empty() ? nullptr : &placed[i]);
     keep_first(outcome, done);
     if (!done && done.error().error == errc::stopped) break;
+    if (process.now() - turn_at < kStartsOfTurn) continue;
+    co_await task::pause_for({});
+    turn_at = process.now();
   }
   keep_first(outcome, co_await window_->finish(*batch, setup.start_timeout, process));
   co_return outcome;
@@ -267,7 +251,7 @@ Expected<> LocalGroups::make_parts(GroupId group, const placement::NewReplica* p
     has_own_preference = chosen.has_own_preference;
     std::unique_ptr<StateMachine>& machine = parts.components.state_machine = machine_of(group, setup, is_opening_);
     if (is_new && !aside.empty() && machine && machine->durable_index() > LogIndex{}) {
-      records.note_in_the_way(group);
+      records.set_aside().note_in_the_way(group);
       return in_the_way();
     }
     if (setup.make_observer) parts.components.observer = setup.make_observer(group);
@@ -307,6 +291,7 @@ Task<Expected<>> LocalGroups::start(GroupId group, Batch batch, const placement:
   if (parts.options.cluster_exists) provenance.tombstone = records.tombstone_of(group).within(provenance.founder);
   parts.setup.provenance = provenance;
   parts.setup.is_placed = is_placed_;
+  parts.setup.on_change = watcher_of(group);
   Expected<Replica> replica = process.make_node(std::move(parts));
   if (!replica) co_return refusal_of(group, replica.error().error, replica.error().reason);
   replica->has_own_preference = has_own_preference;
@@ -326,7 +311,7 @@ void LocalGroups::prefer(GroupId group, NodeId leader, const std::vector<NodeId>
 
 // Options.
 
-bool LocalGroups::holds_versions() const {
+bool LocalGroups::holds_versions() {
   const std::vector<GroupId> groups = stored_groups();
   return std::any_of(groups.begin(), groups.end(), [this](GroupId group) {
     try {

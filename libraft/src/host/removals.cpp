@@ -1,5 +1,4 @@
-// How a host deletes replicas, sets them aside and replaces them. local_groups.cpp has the rest of LocalGroups.
-#include "host/local_groups.hpp"
+#include "host/removals.hpp"
 
 #include "base/exception_text.hpp"
 #include "host/group_options.hpp"
@@ -8,13 +7,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <map>
 #include <utility>
 
 namespace libraft::hosting {
 namespace {
 
+using placement::Fate;
 using placement::Removal;
+using placement::ReplicaFacts;
+using placement::verdict_on;
 
 /// For a node that has no peer.
 struct NoTransport final : Transport {
@@ -26,12 +27,12 @@ struct NoTransport final : Transport {
   void stop() noexcept override {}
 };
 
-/// Call it before the node ends. `node` may be null.
-SetAsideRecord record_of(GroupId group, const node::Node* node, std::string reason) {
-  SetAsideRecord record{.group = group, .reason = std::move(reason)};
-  if (node == nullptr) return record;
-  const std::optional<Failure> cause = node->status().failure;
-  record.founder = node->founder();
+/// Call it before the node ends.
+SetAsideRecord record_of(const Replica& replica) {
+  SetAsideRecord record{.group = replica.group};
+  if (!replica.node) return record;
+  const std::optional<Failure> cause = replica.node->status().failure;
+  record.founder = replica.node->founder();
   record.has_state = cause && cause->error == errc::state_machine_ahead;
   return record;
 }
@@ -74,102 +75,111 @@ Task<Expected<Backup>> backup_of(node::Node& node) {
 
 }  // namespace
 
-// Removals.
-
-Task<Expected<>> LocalGroups::remove(std::vector<GroupId> groups) {
-  std::erase(groups, GroupId{});
-  const Result<GroupTable::Claim> claim = co_await table->claim(std::move(groups));
-  if (!claim) co_return stop_failure();
-  std::vector<GroupId> known = claim->groups();
-  std::erase_if(known, [this](GroupId group) { return is_gone(group); });
-  std::vector<GroupId> running = known;
-  std::erase_if(running, [this](GroupId group) { return !is_placed_ || !table->find(group).node; });
-  if (auto done = records.decline(running); !done) co_return done;
-  Expected<> outcome = co_await end_replicas(known, StopOptions());
-  keep_first(outcome, co_await delete_data(known));
-  for (const GroupId group : known) {
-    if (is_gone(group))
-      log(LogLevel::info, fmt::format("deleted the replica of group {}, because `remove` was called", group.value));
+void Removals::close() {
+  const std::lock_guard lock(mutex_);
+  is_closed_ = true;
+  for (const auto& [group, replay] : replays_) {
+    if (const auto node = replay.lock()) node->stop(stop_at_once(), task::completion_of({}));
   }
-  co_return outcome;
 }
 
-Task<Expected<>> LocalGroups::remove_placed(std::vector<Removal>& removals) {
-  const std::vector<GroupId> unsettled = records.set_aside().unsettled();
-  const std::vector<GroupId> marked = records.foreign().all();
-  std::vector<GroupId> groups = unsettled;
-  std::erase(groups, GroupId{});
-  for (const Removal& removal : removals) groups.push_back(removal.group);
-  std::copy_if(marked.begin(), marked.end(), std::back_inserter(groups),
-               [this](GroupId group) { return !table->find(group).node; });
-  if (groups.empty()) co_return {};
-  std::vector<Removal> wanted = std::exchange(removals, {});
-  const Result<GroupTable::Claim> claim = co_await table->claim(std::move(groups));
-  if (!claim) co_return stop_failure();
+// Removals.
 
+Task<Expected<>> Removals::remove(std::vector<GroupId> groups) {
+  std::erase(groups, GroupId{});
+  const Result<GroupTable::Claim> claim = co_await table_.claim(std::move(groups));
+  if (!claim) co_return stop_failure();
+  std::vector<Removal> removals;
+  std::vector<GroupId> running;
+  for (const GroupId group : claim->groups()) {
+    removals.push_back({group, verdict_on({ReplicaFacts::kRemovedByUser})});
+    if (local_.is_placed() && table_.find(group).node) running.push_back(group);
+  }
+  if (auto done = records_.declined().add(running); !done) co_return done;
+  co_return co_await carry_out(removals, StopOptions());
+}
+
+Task<Expected<>> Removals::remove_placed(std::vector<Removal>& removals) {
+  std::vector<Removal> wanted = std::exchange(removals, {});
+  std::vector<GroupId> groups(wanted.size());
+  std::ranges::transform(wanted, groups.begin(), &Removal::group);
+  const Result<GroupTable::Claim> claim = co_await table_.claim(std::move(groups));
+  if (!claim) co_return stop_failure();
   // A restore may have replaced a node since the agent has looked at it.
   std::erase_if(wanted, [this](const Removal& removal) {
-    const Replica replica = table->find(removal.group);
+    const Replica replica = table_.find(removal.group);
     return removal.seen != (replica.node ? replica.node->status().identity.incarnation : Incarnation{});
   });
-  std::vector<GroupId> deleted;
-  std::vector<GroupId> kept;
-  std::map<GroupId, SetAsideRecord> aside;
-  for (const Removal& removal : wanted) {
-    if (is_gone(removal.group)) continue;
-    (removal.fate == Removal::Fate::deleted ? deleted : kept).push_back(removal.group);
-    SetAsideRecord& record = aside[removal.group];
-    record = record_of(removal.group, table->find(removal.group).node.get(), removal.reason);
-    record.is_forked = removal.fate == Removal::Fate::forked;
-  }
-  Expected<> outcome = co_await end_replicas(kept, stop_at_once());
-  keep_first(outcome, co_await end_replicas(deleted, StopOptions()));
-  keep_first(outcome, co_await delete_data(deleted));
+  // Such a replica has left its group, or the whole group ends, so nobody would take its leadership over.
+  StopOptions options;
+  options.transfer_timeout = Duration::zero();
+  Expected<> outcome = co_await carry_out(wanted, options);
+  const bool is_carried_out = outcome.has_value();
   for (const GroupId group : claim->groups()) {
-    if (table->find(group).node) continue;
-    keep_first(outcome, placement::contains(kept, group) ? records.set_aside(aside.at(group)) : records.settle(group));
+    if (is_carried_out && !table_.find(group).node) keep_first(outcome, records_.settle(group));
   }
   for (Removal& removal : wanted) {
-    if (!is_gone(removal.group)) continue;
-    const bool is_deleted = placement::contains(deleted, removal.group);
-    if (is_deleted)
-      log(LogLevel::info,
-          fmt::format("deleted the replica of group {}, because {}", removal.group.value, removal.reason));
-    const Expected<> done =
-        is_deleted || records.set_aside().items_of(removal.group).empty() ? delete_state(removal.group) : Expected<>();
+    if (removal.verdict.fate == Fate::stays || !is_gone(removal.group)) continue;
+    const bool frees_state = removal.verdict.fate == Fate::deleted || aside_.items_of(removal.group).empty();
+    const Expected<> done = frees_state ? delete_state(removal.group) : Expected<>();
     if (done) removals.push_back(std::move(removal));
     keep_first(outcome, done);
   }
   co_return outcome;
 }
 
+Task<Expected<>> Removals::carry_out(std::vector<Removal> removals, StopOptions of_deleted) {
+  std::erase_if(removals,
+                [this](const Removal& each) { return each.verdict.fate == Fate::stays || is_gone(each.group); });
+  std::vector<GroupId> deleted;
+  std::vector<GroupId> kept;
+  std::map<GroupId, SetAsideRecord> records;
+  for (const Removal& removal : removals) {
+    (removal.verdict.fate == Fate::deleted ? deleted : kept).push_back(removal.group);
+    records[removal.group] = record_of(table_.find(removal.group));
+  }
+  Expected<> outcome = co_await end_replicas(kept, stop_at_once());
+  keep_first(outcome, co_await end_replicas(deleted, of_deleted));
+  keep_first(outcome, co_await delete_data(deleted));
+  for (const Removal& removal : removals) {
+    const GroupId group = removal.group;
+    if (removal.verdict.fate != Fate::deleted && !table_.find(group).node) {
+      keep_first(outcome, aside_.add(records.at(group), removal.verdict));
+      co_await task::pause_for({});  // a copy takes long
+    } else if (is_gone(group)) {
+      local_.log(LogLevel::info,
+                 fmt::format("deleted the replica of group {}, because {}", group.value, removal.verdict.reason));
+    }
+  }
+  co_return outcome;
+}
+
 /// A group whose restart has failed has data, but no node.
-bool LocalGroups::is_gone(GroupId group) const {
-  return !table->find(group).node && store.replicas_of(group).empty();
+bool Removals::is_gone(GroupId group) const {
+  return !table_.find(group).node && local_.store.replicas_of(group).empty();
 }
 
 /// After a crash between the two steps, the group starts with its data, and the note does no harm.
-Task<Expected<>> LocalGroups::end_replicas(Groups groups, StopOptions options) {
-  Expected<> outcome = records.note_founded(groups);
-  if (!outcome) co_return outcome;
-  co_return co_await drop(replicas_of(groups), options);
+Task<Expected<>> Removals::end_replicas(Groups groups, StopOptions options) {
+  if (auto done = records_.note_founded(groups); !done) co_return done;
+  co_return co_await local_.stop_nodes(groups, options);
 }
 
 /// Skips groups that have a node, or that the host could still found. Several removals share a sync, and the jobs of
 /// the other groups wait only for one wave of them.
-Task<Expected<>> LocalGroups::delete_data(Groups groups) {
+Task<Expected<>> Removals::delete_data(Groups groups) {
   std::vector<GroupId> ended(groups.begin(), groups.end());
-  std::erase_if(ended, [this](GroupId group) { return table->find(group).node != nullptr; });
-  Expected<> outcome = records.prepare_deletion(ended);
+  std::erase_if(ended, [this](GroupId group) { return table_.find(group).node != nullptr; });
+  Expected<> outcome = records_.prepare_deletion(ended);
   groups = ended;
   while (!groups.empty() && outcome) {
-    const Groups wave = groups.first(std::min(groups.size(), process.starts_max()));
+    const Groups wave = groups.first(std::min(groups.size(), local_.process.starts_max()));
     groups = groups.subspan(wave.size());
     std::vector<task::Future<Expected<>>> ends;
     for (const GroupId group : wave) {
-      process.call_log([this, group, end = ends.emplace_back()] {
+      local_.process.call_log([this, group, end = ends.emplace_back()] {
         try {
-          end.set(records.delete_replica(group));
+          end.set(records_.delete_replica(group));
         } catch (...) {
           end.set(std::unexpected(node::failure_by_exception()));
         }
@@ -180,8 +190,8 @@ Task<Expected<>> LocalGroups::delete_data(Groups groups) {
   co_return outcome;
 }
 
-Expected<> LocalGroups::delete_state(GroupId group) try {
-  if (setup.delete_state) setup.delete_state(group);
+Expected<> Removals::delete_state(GroupId group) try {
+  if (local_.setup.delete_state) local_.setup.delete_state(group);
   return {};
 } catch (...) {
   return failed(errc::state_machine_failed,
@@ -190,62 +200,58 @@ Expected<> LocalGroups::delete_state(GroupId group) try {
 
 // Replacements.
 
-Task<Expected<>> LocalGroups::clear_for_rewrite(GroupId group) {
+Task<Expected<>> Removals::clear_for_rewrite(GroupId group) {
   const Groups one(&group, 1);
-  Expected<> done = reserve(one);
-  if (!done) co_return done;
-  done = co_await end_replicas(one, stop_at_once());
-  co_return done ? records.settle(group) : done;
+  Expected<> done = local_.reserve(one);
+  if (done) done = co_await end_replicas(one, stop_at_once());
+  co_return done ? records_.settle(group) : done;
 }
 
 /// A preferred leader campaigns at once.
-Task<Expected<>> LocalGroups::start_alone(GroupId group, bool is_unverified) {
+Task<Expected<>> Removals::start_alone(GroupId group, bool is_unverified) {
   const placement::NewReplica replica{
-      .group = group, .founders = {}, .leader = setup.id, .is_unverified = is_unverified};
-  const Groups one(&group, 1);
-  const std::span<const placement::NewReplica> placed(&replica, 1);
-  co_return co_await start_new(one, placed);
+      .group = group, .founders = {}, .leader = local_.setup.id, .is_unverified = is_unverified};
+  co_return co_await local_.start_new({&group, 1}, {&replica, 1});
 }
 
-Task<Expected<>> LocalGroups::recover(GroupId group, Incarnation founder, placement::Branch& branch,
-                                      bool is_unverified) {
-  const Result<GroupTable::Claim> claim = co_await table->claim(group);
+Task<Expected<>> Removals::recover(GroupId group, Incarnation founder, placement::Branch& branch, bool is_unverified) {
+  const Result<GroupTable::Claim> claim = co_await table_.claim(group);
   if (!claim) co_return stop_failure();
-  const auto is_recovered = [&] { return placement::contains(store.replicas_of(group), founder); };
-  if (table->find(group).node && is_recovered()) co_return {};
-  const SetAsideRecord record = record_of(group, table->find(group).node.get(), {});
+  const auto is_recovered = [&] { return placement::contains(local_.store.replicas_of(group), founder); };
+  if (table_.find(group).node && is_recovered()) co_return {};
+  const SetAsideRecord record = record_of(table_.find(group));
   Expected<> done = co_await clear_for_rewrite(group);
   if (done && !is_recovered()) {
-    done = records.recover(record, founder, branch);
+    done = aside_.recover(record, founder, branch);
     if (done) {
-      log(LogLevel::warning,
+      local_.log(
+          LogLevel::warning,
           fmt::format("recovered group {} from this host alone. Writes that it lacked are missing", group.value));
     }
   }
-  if (done) done = records.admit({group});
+  if (done) done = records_.foreign().erase(claim->groups());
   if (!done) co_return failure_of(done.error(), name_of(group) + " could not be recovered");
   co_return co_await start_alone(group, is_unverified);
 }
 
-Task<Expected<>> LocalGroups::restore(GroupId group, const std::function<bool(Incarnation)>& is_restored,
-                                      const std::function<Expected<>(Storage&)>& write) {
-  const Result<GroupTable::Claim> claim = co_await table->claim(group);
+Task<Expected<>> Removals::restore(GroupId group, const std::function<bool(Incarnation)>& is_restored,
+                                   const std::function<Expected<>(Storage&)>& write) {
+  const Result<GroupTable::Claim> claim = co_await table_.claim(group);
   if (!claim) co_return stop_failure();
-  const SetAsideRecord record = record_of(group, table->find(group).node.get(), "a restore has replaced it");
+  const SetAsideRecord record = record_of(table_.find(group));
   Expected<> done = co_await clear_for_rewrite(group);
   if (!done) co_return done;
   // A restore that a crash has interrupted has no entry, and has never served.
-  const Expected<storage::OldData> old = storage::open_old_data(*store.storage(group), false);
-  const bool is_complete = old && old->found.state.last != LogId{} && !records.foreign().contains(group) &&
+  const Expected<storage::OldData> old = storage::open_old_data(*local_.store.storage(group), false);
+  const bool is_complete = old && old->found.state.last != LogId{} && !records_.foreign().contains(group) &&
                            is_restored(old->found.state.configurations.back().value.founder);
   if (!is_complete) {
-    done = records.set_aside(record);
-    // With a free place, this refuses the group if a durable state is in the way.
+    done = aside_.add(record, verdict_on({ReplicaFacts::kRestoreBegins}));
+    if (done) done = records_.settle(group);
     Process::Parts parts;
     bool has_own_preference = false;
-    if (done && !records.set_aside().items_of(group).empty())
-      done = make_parts(group, nullptr, parts, has_own_preference);
-    if (done) done = write(*store.storage(group));
+    if (done && !aside_.items_of(group).empty()) done = local_.make_parts(group, nullptr, parts, has_own_preference);
+    if (done) done = write(*local_.store.storage(group));
   }
   if (!done) co_return done;
   co_return co_await start_alone(group);
@@ -253,63 +259,69 @@ Task<Expected<>> LocalGroups::restore(GroupId group, const std::function<bool(In
 
 // Replicas that are set aside.
 
-Task<Expected<>> LocalGroups::discard(std::string id, Discard mode) {
-  std::optional<SetAside::Item> item = records.set_aside().find(id);
+Task<Expected<>> Removals::discard(std::string id, Discard mode) {
+  return judge(std::move(id),
+               ReplicaFacts{ReplicaFacts::kDiscarded}.with(ReplicaFacts::kForced, mode == Discard::forced));
+}
+
+Task<Expected<>> Removals::judge(std::string id, ReplicaFacts facts) {
+  std::optional<SetAside::Item> item = aside_.find(id);
   if (!item) co_return unknown_id(id);
   const GroupId group = item->record.group;
-  const Result<GroupTable::Claim> claim = co_await table->claim(group);
+  const Result<GroupTable::Claim> claim = co_await table_.claim(group);
   if (!claim) co_return stop_failure();
-  item = records.set_aside().find(id);
-  if (item && mode != Discard::forced && records.set_aside().is_needed_by_recovery(*item)) {
+  item = aside_.find(id);
+  if (!item) co_return unknown_id(id);
+  const placement::Verdict verdict = verdict_on(facts.with(ReplicaFacts::kNeeded, aside_.is_needed_by_recovery(*item)));
+  if (verdict.fate != Fate::deleted) {
     co_return failed(errc::invalid_argument,
                      fmt::format("the recovery of {} needs {}, which may be its last copy. Complete the recovery, and "
                                  "make room elsewhere if it lacks space. To lose the writes, force the deletion",
                                  name_of(group), id));
   }
-  if (auto done = item ? records.prepare_discard(*item) : Expected<>(); !done) co_return done;
-  item = records.set_aside().find(id);
+  if (auto done = aside_.free_place_of(*item); !done) co_return done;
+  item = aside_.find(id);
   if (!item) co_return unknown_id(id);
-  const Expected<> done =
-      records.set_aside().owns_state(*item) && !table->find(group).node ? delete_state(group) : Expected<>();
-  co_return done ? records.discard(id) : done;
+  const Expected<> done = aside_.owns_state(*item) && !table_.find(group).node ? delete_state(group) : Expected<>();
+  co_return done ? aside_.discard(*item, verdict) : done;
 }
 
-Task<Expected<Backup>> LocalGroups::back_up(std::string id) {
-  std::optional<SetAside::Item> item = records.set_aside().find(id);
+Task<Expected<Backup>> Removals::back_up(std::string id) {
+  std::optional<SetAside::Item> item = aside_.find(id);
   if (!item) co_return unknown_id(id);
   const GroupId group = item->record.group;
   const auto refuse = [&](std::string_view why) {
     return failed(errc::invalid_argument, fmt::format("no backup of {} can be made: {}", id, why));
   };
   if (group == GroupId{}) co_return refuse("it is no replica of a group of your service");
-  const Result<GroupTable::Claim> claim = co_await table->claim(group);
+  const Result<GroupTable::Claim> claim = co_await table_.claim(group);
   if (!claim) co_return stop_failure();
-  if (const auto done = records.settle(group); !done) co_return std::unexpected(done.error());
-  item = records.set_aside().find(id);
+  if (const auto done = records_.settle(group); !done) co_return std::unexpected(done.error());
+  item = aside_.find(id);
   if (!item) co_return unknown_id(id);
   if (item->record.last == LogId{}) co_return refuse("neither a snapshot nor the first entry of its log is intact");
 
   Process::Parts parts;
   try {
-    parts.options = options_of(group, setup, {.is_founded = true}).node;
-    parts.components.state_machine = setup.make_state_machine(group);
+    parts.options = options_of(group, local_.setup, {.is_founded = true}).node;
+    parts.components.state_machine = local_.setup.make_state_machine(group);
     const bool is_durable = parts.components.state_machine && parts.components.state_machine->durable_index();
-    if (is_durable && (!records.set_aside().owns_state(*item) || table->find(group).node))
+    if (is_durable && (!aside_.owns_state(*item) || table_.find(group).node))
       co_return refuse("the durable state of its group belongs to a newer replica");
   } catch (...) {
     co_return failed(errc::state_machine_failed, base::exception_text("an exception was thrown: "));
   }
-  Expected<std::unique_ptr<Storage>> storage = records.replay(id);
+  Expected<std::unique_ptr<Storage>> storage = aside_.replay(id);
   if (!storage) co_return std::unexpected(storage.error());
-  parts.options.preferred_leader = setup.id;  // so that it campaigns at once
+  parts.options.preferred_leader = local_.setup.id;  // so that it campaigns at once
   parts.components.storage = *std::move(storage);
   parts.components.transport = std::make_unique<NoTransport>();
-  parts.components.logger = logger_of(group);
+  parts.components.logger = local_.logger_of(group);
   parts.setup.is_placed = true;
-  const Expected<Replica> replica = process.make_node(std::move(parts));
+  const Expected<Replica> replica = local_.process.make_node(std::move(parts));
   if (!replica) co_return std::unexpected(replica.error());
   {
-    const std::lock_guard lock(replays_mutex_);
+    const std::lock_guard lock(mutex_);
     if (is_closed_) co_return stop_failure();
     replays_[group] = replica->node;
   }

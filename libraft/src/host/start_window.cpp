@@ -7,7 +7,6 @@ namespace libraft::hosting {
 struct StartWindow::Batch {
   std::uint64_t timeouts_before = 0;
   std::size_t starting = 0;
-  std::size_t started = 0;
   Expected<> outcome;
 };
 
@@ -19,21 +18,17 @@ std::shared_ptr<StartWindow::Batch> StartWindow::begin_batch() {
 }
 
 task::Task<bool> StartWindow::start(node::Node& node, Duration leader_patience, std::shared_ptr<Batch> batch) {
-  while (true) {
-    const task::Future<task::Done> changed = changed_.next();
-    {
-      const std::lock_guard lock(mutex_);
-      if (is_closed_) co_return false;
-      const bool may_elect = without_leader_ < elections_max_ || timeouts_ != batch->timeouts_before;
-      if (starting_ < starts_max_ && may_elect) {
-        ++starting_;
-        ++without_leader_;
-        ++batch->starting;
-        break;
-      }
-    }
-    co_await changed.get();
-  }
+  bool has_room = false;
+  co_await changed_.until([&] {
+    const std::lock_guard lock(mutex_);
+    const bool may_elect = without_leader_ < elections_max_ || timeouts_ != batch->timeouts_before;
+    if (is_closed_ || starting_ >= starts_max_ || !may_elect) return is_closed_;
+    ++starting_;
+    ++without_leader_;
+    ++batch->starting;
+    return has_room = true;
+  });
+  if (!has_room) co_return false;
   // The node still exists in this completion, because that of its stop runs later.
   const auto on_end = [self = shared_from_this(), &node, leader_patience, batch](std::error_code error) {
     const auto on_leader = [self](std::error_code none, NodeId) { self->on_election_ended(none); };
@@ -60,9 +55,9 @@ task::Task<Expected<>> StartWindow::finish(const Batch& batch, Duration timeout,
   co_return failed(errc::timeout, fmt::format("{} of the groups are still starting", batch.starting));
 }
 
-std::size_t StartWindow::started(const Batch& batch) {
+bool StartWindow::is_starting(const Batch& batch) {
   const std::lock_guard lock(mutex_);
-  return batch.started;
+  return batch.starting != 0;
 }
 
 void StartWindow::close() {
@@ -81,7 +76,7 @@ void StartWindow::on_started(const node::Node& node, std::error_code error, Batc
   }
   --starting_;
   --batch.starting;
-  ++batch.started;
+  if (!error) ++started_;
   changed_.notify();
 }
 

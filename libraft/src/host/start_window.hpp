@@ -8,6 +8,7 @@
 
 #include <libraft/group_host.hpp>
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -34,8 +35,9 @@ class StartWindow : public std::enable_shared_from_this<StartWindow> {
   [[nodiscard]] task::Task<bool> start(node::Node& node, Duration leader_patience, std::shared_ptr<Batch> batch);
   /// Waits until the nodes of `batch` have started. Returns the first failure.
   [[nodiscard]] task::Task<Expected<>> finish(const Batch& batch, Duration timeout, const Process& clock);
-  /// Returns how many nodes of `batch` have ended their start.
-  [[nodiscard]] std::size_t started(const Batch& batch);
+  [[nodiscard]] bool is_starting(const Batch& batch);
+  /// Returns how many starts have succeeded.
+  [[nodiscard]] std::size_t started() const { return started_; }
   /// Ends all waiting.
   void close();
 
@@ -45,6 +47,7 @@ class StartWindow : public std::enable_shared_from_this<StartWindow> {
 
   const std::size_t starts_max_;
   const std::size_t elections_max_;
+  std::atomic<std::size_t> started_ = 0;
   std::mutex mutex_;
   task::Signal changed_;
   // Guarded by mutex_, like the batches:

@@ -74,6 +74,8 @@ struct Setup {
   /// On the protocol lane. Gets the term when the node leads and has applied all entries of earlier terms, and zero
   /// when that ends.
   std::function<void(Term)> on_leadership = {};
+  /// On the protocol lane, when the status shows another state, a removal, or a change of the members that it leads.
+  std::function<void()> on_change = {};
   /// Lets the background lane rest for at most the given time. Without it, snapshots are saved at full speed.
   std::function<void(Duration)> pause = {};
 

@@ -7,9 +7,11 @@
 #include <libraft/core.hpp>
 #include <libraft/status.hpp>
 
+#include <functional>
 #include <mutex>
 #include <optional>
 #include <string>
+#include <utility>
 
 namespace libraft::protocol {
 class RepairPlan;
@@ -30,6 +32,9 @@ class StatusBoard {
     std::optional<Failure> failure;
     OwnVersions versions;
   };
+
+  /// See Setup::on_change.
+  explicit StatusBoard(std::function<void()> on_change) : on_change_(std::move(on_change)) {}
 
   /// `driver` is null until the node has read its storage.
   void note_life(Life life, const Driver* driver, const Metrics& metrics);
@@ -58,6 +63,7 @@ class StatusBoard {
   void note(const Driver& driver);
   [[nodiscard]] bool takes_part() const;
 
+  const std::function<void()> on_change_;
   mutable std::mutex mutex_;
   // By mutex_:
   Life life_;

@@ -101,6 +101,12 @@ class Signal {
     const std::lock_guard lock(mutex_);
     if (const auto waited_for = std::exchange(next_, std::nullopt)) waited_for->set({});
   }
+  /// Calls `holds` now and after each notification, until it returns true.
+  template <class Test>
+  [[nodiscard]] Task<Done> until(Test holds) {
+    for (Future<Done> changed = next(); !holds(); changed = next()) co_await changed.get();
+    co_return Done{};
+  }
 
  private:
   std::mutex mutex_;

@@ -6,7 +6,6 @@
 #include "host/cluster/survey.hpp"
 #include "host/group_options.hpp"
 #include "host/host_summary.hpp"
-#include "placement/verdict.hpp"
 
 #include <fmt/format.h>
 
@@ -47,6 +46,7 @@ NodeOptions placement_options_of(const HostSetup& setup, bool is_on_lost_disk) {
 // The start and the end.
 
 HostCluster::~HostCluster() {
+  local_.table->watch({});
   if (channel_) channel_->stop();
 }
 
@@ -61,6 +61,7 @@ Task<Expected<>> HostCluster::start() {
   done = join(*has_data, founder);
   if (done) done = co_await local_.start_stored();
   if (!done) co_return done;
+  if (*has_data) work_.measure();
   is_serving_ = true;
   placer_->on_groups_opened();
   // Otherwise a recovery could take this host for one without a copy of the placement.
@@ -97,6 +98,8 @@ Expected<> HostCluster::join(bool has_placement_data, Incarnation founder) {
       placement::Placer::Setup{
           std::move(options), {setup.id, setup.zone, setup.budget.groups_max}, start, has_groups, setup.replace_after},
       process.add_runtime(), *tasks_, host_, *channel_);
+  work_.use(*placer_);
+  local_.table->watch([this] { placer_->wake(); });
   local_.known_cluster_version = std::bind_front(&placement::Placer::known_cluster_version, placer_.get());
   const auto on_failure = [this](const Failure& cause) {
     local_.log(LogLevel::error, "a router has failed, and takes no more requests. Restart this host: " + cause.reason);
@@ -128,10 +131,14 @@ Task<Expected<>> HostCluster::stop(StopOptions options) {
   for (const auto& drain : drains) co_await drain.within(time_left(drained_at, local_.process.now()));
   options.drain_timeout = std::max(time_left(drained_at, local_.process.now()), Duration::zero());
   if (placer_) placer_->close();
+  local_.table->watch({});
   co_await host_.stop(options);
+  removals_.close();
   co_await local_.close();
+  co_await work_.close();
   if (tasks_) co_await tasks_->join();
   Expected<> outcome = co_await local_.stop(options);
+  if (placer_) co_await placer_->join();
   for (const auto& router : routers_) router->close();
   local_.process.drain();
   if (channel_) channel_->stop();
@@ -141,9 +148,7 @@ Task<Expected<>> HostCluster::stop(StopOptions options) {
 // Calls of users.
 
 Task<Expected<>> HostCluster::run(placement::Operation operation, Duration timeout) {
-  const task::Future<Expected<>> end;
-  placer_->run(std::move(operation), timeout, [end](Expected<> outcome) { end.set(std::move(outcome)); });
-  return end.get();
+  return placer_->call(std::move(operation), timeout);
 }
 
 Task<Expected<>> HostCluster::create(std::vector<GroupId> groups, PlacementOptions options) {
@@ -151,14 +156,15 @@ Task<Expected<>> HostCluster::create(std::vector<GroupId> groups, PlacementOptio
   std::vector<GroupId> unknown = groups;
   const std::shared_ptr<const placement::ClusterMap> map = placer_->map().copy();
   std::erase_if(unknown, [&map](GroupId group) { return map->find(group) != nullptr; });
-  // Among the tasks of the placer, HostSetup::adjust runs one call at a time. If it throws, the start reports that.
+  // On that lane, HostSetup::adjust runs one call at a time. If it throws or the lane is held up, the start checks
+  // later.
   const task::Future<Expected<>> checked;
   const auto on_checked = [checked](Expected<> outcome) { checked.set(std::move(outcome)); };
-  if (!tasks_->spawn(local_.check_options(std::move(unknown)), on_checked, [checked] { checked.set({}); }))
+  if (!work_.lane().spawn(local_.check_options(std::move(unknown)), on_checked, [checked] { checked.set({}); }))
     co_return stop_failure();
-  const std::optional<Expected<>> verdict = co_await checked.within(options.timeout);
-  if (!verdict) co_return failed(errc::timeout, "waiting for this host to check the options of the groups");
-  Expected<> done = *verdict;
+  const Duration patience = work_.is_stuck() ? Duration() : ReplicaWork::kStuckTimeouts * placer_->timeout();
+  const std::optional<Expected<>> verdict = co_await checked.within(std::min(options.timeout / 2, patience));
+  const Expected<> done = verdict.value_or(Expected<>());
   placement::Operation creation = placement::Create{std::move(groups), options.replicas};
   if (!done) co_return done;
   co_return co_await run(std::move(creation), time_left(deadline, local_.process.now()));
@@ -180,6 +186,7 @@ Task<Expected<>> HostCluster::add(Peer host, Duration timeout) {
   }
   Expected<> done;
   if (reached) done = co_await refuse_stranger(*this, host, deadline);
+  if (!reached) done = co_await refuse_if_elsewhere(*this, host, deadline);
   placement::Operation addition = placement::Add{std::move(host), reached.has_value(), first_hosts_of(local_.setup)};
   if (done) done = co_await run(std::move(addition), time_left(deadline, local_.process.now()));
   if (!done && done.error().error == errc::timeout && !reached && !reached.error().reason.empty())
@@ -237,16 +244,16 @@ void HostCluster::describe(HostSummary& summary) const {
   if (const std::optional<Status> own = placer_->status_of(routing::kPlacementGroup)) {
     summary.placement_voters = placement::replica_set_of(own->configuration.voters, {}).voters;
     if (placement::knows_leader(*own)) summary.placement_leader = own->leader;
-    add_disagreements(*own, summary);
+    add_placement(*own, summary);
     if (!own->address_mismatch.empty()) {
-      summary.address_mismatch = own->address_mismatch;
       // A tool must not find the original of a copy either.
       for (auto& [id, address] : summary.hosts) address.clear();
       for (const Peer& host : own->moved) summary.hosts[host.id] = host.address;
     }
-    for (const NodeId voter : own->awaited_voters) ++summary.awaited_voters[voter];
   }
   summary.placement = channel_->founder();
+  summary.placement_problem = work_.problem();
+  summary.is_held_up = work_.is_stuck();
   if (const std::vector<placement::Placer::Met> met = placer_->strangers(); !met.empty()) {
     summary.stranger = {met.front().host, met.front().placement};
     summary.rival = placement::advice_on_stranger(met.front().host, met.front().reaction);
@@ -261,14 +268,9 @@ std::vector<SetAsideReplica> HostCluster::set_aside() const {
   const std::shared_ptr<const placement::ClusterMap> map = placer_->map().copy();
   for (const SetAside::Item& item : items) {
     const SetAsideRecord& record = item.record;
-    const placement::GroupEntry* const entry = map->find(record.group);
-    // The end of the log tells all only about a whole copy without a state of its own.
-    const bool is_plain =
-        record.step == SetAsideRecord::Step::kept && !record.is_forked && !record.is_damaged && !record.has_state;
-    const bool is_redundant = is_plain && entry != nullptr && !placer_->is_stopped() &&
-                              placement::is_redundant(record.founder, record.last, *entry);
     replicas.push_back({item.id, record.group, record.reason, item.bytes,
-                        record.group != GroupId{} ? item.last() : LogId{}, item.is_in_the_way, is_redundant});
+                        record.group != GroupId{} ? item.last() : LogId{}, item.is_in_the_way,
+                        !placer_->is_stopped() && is_redundant(item, *map)});
   }
   return replicas;
 }
@@ -310,8 +312,9 @@ void HostCluster::on_rpc(const Routing& route, bool is_request, host_rpc::Body&&
                  },
                  [&](host_rpc::Hello& hello) { placer_->take(route, is_request, std::move(hello)); },
                  [&](host_rpc::Standing& standing) { placer_->take(route, is_request, std::move(standing)); },
+                 [&](host_rpc::Address& told) { placer_->take(route, is_request, std::move(told)); },
                  [&](host_rpc::SurveyWanted& wanted) {
-                   // A stranger learns only which placement this host has.
+                   // A stranger learns only about the placement of this host.
                    if (is_of_stranger) wanted = {wanted.id, {}, {routing::kPlacementGroup}};
                    if (is_serving_) serve(route, survey(*this, std::move(wanted)));
                  },

@@ -49,7 +49,7 @@ class LIBRAFT_EXPORT HostCluster final : private routing::Channel::Listener, pri
     HostCluster& cluster_;
   };
 
-  explicit HostCluster(LocalGroups& local) : local_(local), host_(local) {}
+  explicit HostCluster(LocalGroups& local) : local_(local) {}
   ~HostCluster();
   HostCluster(const HostCluster&) = delete;
   HostCluster& operator=(const HostCluster&) = delete;
@@ -67,6 +67,7 @@ class LIBRAFT_EXPORT HostCluster final : private routing::Channel::Listener, pri
   [[nodiscard]] placement::Placer& placer() { return *placer_; }
   [[nodiscard]] routing::Channel& channel() { return *channel_; }
   [[nodiscard]] LocalGroups& local() { return local_; }
+  [[nodiscard]] Removals& removals() { return removals_; }
   /// Has all nodes, unlike the view of the routers.
   [[nodiscard]] routing::Replicas& nodes() { return host_; }
   /// Runs an operation, and waits for its end.
@@ -95,7 +96,9 @@ class LIBRAFT_EXPORT HostCluster final : private routing::Channel::Listener, pri
   [[nodiscard]] static Task<Answer> refuse(host_rpc::Calls calls);
 
   LocalGroups& local_;
-  PlacementHost host_;
+  Removals removals_{local_};
+  ReplicaWork work_{local_, removals_};
+  PlacementHost host_{local_, removals_, work_};
   bool is_on_lost_disk_ = false;
   std::atomic<bool> is_serving_ = false;  // each stored group has a node, so that one without is absent
   TimePoint quarantine_serves_at_ = kNever;

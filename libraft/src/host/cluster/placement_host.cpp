@@ -4,20 +4,19 @@
 #include "base/printable.hpp"
 #include "core/members.hpp"
 #include "host/group_options.hpp"
-#include "placement/verdict.hpp"
 #include "protocol/addresses.hpp"
 #include "protocol/metadata.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdint>
 #include <set>
 #include <utility>
 
 namespace libraft::hosting {
 
 using placement::LifeStep;
+using placement::ReplicaFacts;
 using routing::kPlacementGroup;
 
 Expected<bool> PlacementHost::has_data(Incarnation& founder) {
@@ -63,30 +62,7 @@ bool PlacementHost::visit(GroupId group, const std::function<void(node::Node&)>&
   return node_ != nullptr;
 }
 
-/// New replicas go to the folders in turn, so the fullest one limits them all. The log after a snapshot counts twice,
-/// as it does for the reserve of a node.
-placement::Measurement PlacementHost::measure() {
-  constexpr std::uint64_t kUnlimitedBytes = std::uint64_t{1} << 50;
-  placement::Measurement measured;
-  std::uint64_t least_free = kUnlimitedBytes;
-  std::uint64_t used = 0;
-  const auto folders = local_.store.logs()->spaces();
-  for (const auto& [path, space] : folders) {
-    if (const Result<std::uint64_t> free = local_.store.files().free_bytes(path))
-      least_free = std::min(least_free, *free);
-    for (const auto& [group, usage] : space->usages()) {
-      if (usage.has_durable_state) continue;
-      const std::uint64_t bytes = usage.snapshot + usage.covered_log + usage.new_log;
-      used += bytes;
-      if (bytes != 0) measured.groups[group] = bytes + usage.new_log;
-    }
-  }
-  if (least_free != kUnlimitedBytes)
-    measured.capacity_bytes = std::max<std::uint64_t>(least_free * folders.size() + used, 1);
-  return measured;
-}
-
-Task<Expected<>> PlacementHost::change_replicas(placement::Steps& steps) {
+void PlacementHost::change_replicas(placement::Steps& steps) {
   for (const GroupId group : steps.admissions) visit(group, &node::Node::end_quarantine);
   for (const std::pair<GroupId, Incarnation>& history : steps.histories)
     visit(history.first, [&history](node::Node& node) { node.allow_history(history.second); });
@@ -95,27 +71,19 @@ Task<Expected<>> PlacementHost::change_replicas(placement::Steps& steps) {
     visit(hold.first, [&hold](node::Node& node) { node.hold_log(hold.second); });
   for (const std::pair<GroupId, Peer>& moved : steps.addresses)
     visit(moved.first, [&moved](node::Node& node) { node.give_address(moved.second); });
-  Expected<> outcome = co_await local_.remove_placed(steps.removals);
-  keep_first(outcome, local_.records.admit(steps.admissions));
-  local_.records.forget(steps.forgotten, steps.all_forgotten);
-  for (const std::pair<GroupId, Incarnation>& recovery : steps.recoveries) {
-    placement::Branch branch;
-    keep_first(outcome, co_await local_.recover(recovery.first, recovery.second, branch, steps.may_be_outdated));
-    // If this report gets lost, the old replicas only fail to count as redundant.
-    if (branch != placement::Branch{})
-      steps.commands.emplace_back(placement::ReportBranch{recovery.first, recovery.second, branch});
-  }
-  if (steps.creations.empty()) co_return outcome;
-  const Expected<> done = co_await local_.create_placed(steps.creations);
-  if (!done) steps.creations.clear();
-  keep_first(outcome, done);
-  co_return outcome;
+  work_.begin(steps);
+}
+
+Task<Expected<>> PlacementHost::stop_groups() {
+  co_await work_.drain();
+  co_return co_await local_.stop_groups();
 }
 
 // The node of the placement group.
 
 Task<Expected<>> PlacementHost::open_placement(LifeStep step, NodeOptions options,
                                                std::unique_ptr<StateMachine> machine) {
+  if (step.kind == LifeStep::Kind::give_way) co_await work_.drain();  // no replica may miss its mark
   const Result<GroupTable::Claim> claim = co_await local_.table->claim(kPlacementGroup);
   if (!claim || is_stopped_) co_return stop_failure();
   std::shared_ptr<const node::Node> before = node_;
@@ -132,6 +100,7 @@ Task<Expected<>> PlacementHost::open_placement(LifeStep step, NodeOptions option
                         std::move(machine), nullptr, local_.logger_of(kPlacementGroup)};
     done = co_await start_node(std::move(parts), step.founder);
   }
+  work_.measure();
   opened_.set({});
   if (done && is_outdated) done = failed(errc::cancelled, "this host has joined another placement meanwhile");
   if (!done || step.kind == LifeStep::Kind::open) co_return done;
@@ -147,24 +116,23 @@ Expected<> PlacementHost::prepare_data(const LifeStep& step, Incarnation founder
   if (step.kind == LifeStep::Kind::open) return records.settle(kPlacementGroup);
   if (step.kind == LifeStep::Kind::recover) {
     placement::Branch unused;
-    if (auto done = records.recover(std::move(record), step.founder, unused); !done) return done;
+    if (auto done = records.set_aside().recover(std::move(record), step.founder, unused); !done) return done;
     log(LogLevel::warning, "recovered the placement group from this host alone");
     return {};
   }
   if (step.kind == LifeStep::Kind::follow) {
     // An empty replica has only waited for its history. That must not bind the host after a restart.
     if (step.needs_empty_log) record.founder = {};
-    record.reason = fmt::format("a recovery has replaced it by the placement of host {}", step.host.value);
-    return records.set_aside(std::move(record));
+    placement::Verdict verdict = placement::verdict_on({ReplicaFacts::kPlacementReplaced});
+    verdict.reason += fmt::format(" of host {}", step.host.value);
+    return records.set_aside().add(std::move(record), verdict);
   }
   // The marks come first, because nothing tells afterwards that the host has had another placement. A replica that is
   // still starting is not in the log yet, and would bootstrap its group in the other cluster.
   for (const std::vector<GroupId>& groups : {local_.table->groups(), local_.store.logs()->groups()}) {
-    if (auto done = records.mark_foreign(groups); !done) return done;
+    if (auto done = records.foreign().add(groups); !done) return done;
   }
-  record.is_forked = true;
-  record.reason = "this host has given way to another cluster";
-  return records.set_aside(std::move(record));
+  return records.set_aside().add(std::move(record), placement::verdict_on({ReplicaFacts::kGivenWay}));
 }
 
 Task<Expected<>> PlacementHost::start_node(Process::Parts parts, Incarnation founder) {
@@ -172,9 +140,10 @@ Task<Expected<>> PlacementHost::start_node(Process::Parts parts, Incarnation fou
   parts.setup.provenance = {.founder = founder,
                             .judging = protocol::Judging::none,
                             .replace_after = local_.setup.replace_after,
-                            .state_machine_floor = placement::kPlacementVersion,
+                            .state_machine_floor = placement::kPlacementFloor,
                             .first_voters = first_hosts_of(local_.setup)};
   parts.setup.is_placed = true;
+  parts.setup.on_change = local_.watcher_of(kPlacementGroup);
   const Expected<Replica> replica = local_.process.make_node(std::move(parts));
   if (!replica) co_return failure_of(replica.error(), "the placement group did not start");
   const std::shared_ptr<node::Node>& node = replica->node;
@@ -192,6 +161,7 @@ Task<Expected<>> PlacementHost::start_node(Process::Parts parts, Incarnation fou
 }
 
 Task<Expected<>> PlacementHost::retire() {
+  co_await work_.drain();
   std::set<GroupId> groups;
   for (const std::vector<GroupId>& some : {local_.table->groups(), local_.store.logs()->groups()})
     groups.insert(some.begin(), some.end());
@@ -199,10 +169,11 @@ Task<Expected<>> PlacementHost::retire() {
   for (const GroupId group : groups) {
     Status status;
     visit(group, [&status](const node::Node& node) { status = node.status(); });
-    const placement::Verdict verdict = placement::verdict_after_removal(status);
-    removals.push_back({group, verdict.fate, verdict.reason, status.identity.incarnation});
+    const auto facts =
+        ReplicaFacts{ReplicaFacts::kHostRemoved}.with(ReplicaFacts::kEmpty, placement::has_no_entry(status));
+    removals.push_back({group, placement::verdict_on(facts), status.identity.incarnation});
   }
-  Expected<> outcome = co_await local_.remove_placed(removals);
+  Expected<> outcome = co_await removals_.remove_placed(removals);
   keep_first(outcome, co_await local_.stop_groups());
   const Result<GroupTable::Claim> claim = co_await local_.table->claim(kPlacementGroup);
   if (claim) co_await end_node(stop_at_once());

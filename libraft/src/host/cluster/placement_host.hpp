@@ -1,7 +1,7 @@
 // PlacementHost: carries the steps of the placer out on the groups of a host, and runs the node of the placement group.
 #pragma once
 
-#include "host/local_groups.hpp"
+#include "host/cluster/replica_work.hpp"
 #include "placement/host.hpp"
 #include "routing/channel.hpp"
 
@@ -16,7 +16,8 @@ namespace libraft::hosting {
 /// A task that starts or stops the node claims its group. Thread-safe.
 class LIBRAFT_EXPORT PlacementHost final : public placement::Host {
  public:
-  explicit PlacementHost(LocalGroups& local) : local_(local) {}
+  PlacementHost(LocalGroups& local, Removals& removals, ReplicaWork& work)
+      : local_(local), removals_(removals), work_(work) {}
   ~PlacementHost() = default;
   PlacementHost(const PlacementHost&) = delete;
   PlacementHost& operator=(const PlacementHost&) = delete;
@@ -35,15 +36,19 @@ class LIBRAFT_EXPORT PlacementHost final : public placement::Host {
   bool visit(GroupId group, const std::function<void(node::Node&)>& use) override;
   [[nodiscard]] std::vector<GroupId> groups() override { return local_.table->groups(); }
   [[nodiscard]] std::vector<GroupId> take_changes() override { return local_.table->take_changes(); }
-  [[nodiscard]] std::optional<std::size_t> loaded() override { return local_.loaded(); }
+  [[nodiscard]] std::optional<std::size_t> loaded() override {
+    return local_.is_loading() || work_.is_creating() ? std::optional(local_.started()) : std::nullopt;
+  }
   [[nodiscard]] std::vector<GroupId> recorded() override { return local_.records.founded_groups(); }
   [[nodiscard]] bool is_foreign(GroupId group) override { return local_.records.foreign().contains(group); }
-  [[nodiscard]] Result<bool> is_declined(GroupId group) override { return local_.records.is_declined(group); }
-  [[nodiscard]] placement::Measurement measure() override;
-  [[nodiscard]] Task<Expected<>> change_replicas(placement::Steps& steps) override;
+  [[nodiscard]] bool is_declined(GroupId group) override { return local_.records.declined().contains(group); }
+  [[nodiscard]] placement::Measurement measure() override { return work_.measured(); }
+  void change_replicas(placement::Steps& steps) override;
+  [[nodiscard]] std::string problem() override { return work_.problem(); }
+  [[nodiscard]] bool is_stuck() override { return work_.is_stuck(); }
   [[nodiscard]] Task<Expected<>> open_placement(placement::LifeStep step, NodeOptions options,
                                                 std::unique_ptr<StateMachine> machine) override;
-  [[nodiscard]] Task<Expected<>> stop_groups() override { return local_.stop_groups(); }
+  [[nodiscard]] Task<Expected<>> stop_groups() override;
   [[nodiscard]] Task<Expected<>> retire() override;
   void log(LogLevel level, const std::string& line) override { local_.log(level, line); }
 
@@ -55,6 +60,8 @@ class LIBRAFT_EXPORT PlacementHost final : public placement::Host {
   [[nodiscard]] Task<Incarnation> end_node(StopOptions options);
 
   LocalGroups& local_;
+  Removals& removals_;
+  ReplicaWork& work_;
   std::shared_ptr<routing::Channel> channel_;
   std::vector<NodeId> withheld_;  // see first_hosts()
   bool is_stopped_ = false;       // by the claim

@@ -51,14 +51,8 @@ LogFolders::LogFolders(const HostSetup& setup, Process& process, const SharedLog
 
 // The start.
 
-std::error_code LogFolders::open() {
+Expected<> LogFolders::open() {
   const std::lock_guard lock(mutex_);
-  const Expected<> done = open_all();
-  if (!done) detail_ = done.error().reason;
-  return hand_out(done, nullptr);
-}
-
-Expected<> LogFolders::open_all() {
   List listed;
   List lost;
   if (auto done = read_list(kListName, listed); !done) return done;
@@ -249,7 +243,7 @@ Expected<> LogFolders::write_list(const char* name, const List& list) {
 }
 
 void LogFolders::note(const std::string& sentence) {
-  if (!sentence.empty()) detail_ += (detail_.empty() ? "" : "; ") + sentence;
+  if (!sentence.empty()) remarks_ += (remarks_.empty() ? "" : "; ") + sentence;
 }
 
 // Groups.
@@ -301,22 +295,12 @@ const LogFolders::Folder* LogFolders::folder_of(GroupId group, Incarnation repli
   return found == folders_.end() ? nullptr : &*found;
 }
 
-std::unique_ptr<Storage> LogFolders::storage(GroupId group, Incarnation replica) {
-  const Folder* const folder = folder_of(group, replica);
-  return folder != nullptr ? folder->log->storage(group) : nullptr;
-}
-
-storage::shared::GroupSummary LogFolders::summary_of(GroupId group, Incarnation replica) const {
-  const Folder* const folder = folder_of(group, replica);
-  return folder != nullptr ? folder->log->summary_of(group) : storage::shared::GroupSummary();
-}
-
 std::vector<std::string> LogFolders::snapshot_files(GroupId group, Incarnation replica) const {
-  const Folder* const folder = folder_of(group, replica);
-  const std::string snapshots = folder != nullptr ? folder->path + "/log/snapshots" : "";
+  const std::string snapshots = folder_of(group, replica)->path + "/log/snapshots";
   const Result<std::vector<std::string>> names = files_.list(snapshots);
+  if (!names) return {};
   std::vector<std::string> paths;
-  for (const std::string& name : names&& folder != nullptr ? *names : paths) {
+  for (const std::string& name : *names) {
     if (name.starts_with(fmt::format("{}.", group.value)) && name.ends_with(".snapshot"))
       paths.push_back(fmt::format("{}/{}", snapshots, name));
   }
@@ -324,17 +308,16 @@ std::vector<std::string> LogFolders::snapshot_files(GroupId group, Incarnation r
 }
 
 /// Holds no lock while it waits for the disk, so that removals share a sync.
-std::error_code LogFolders::remove(GroupId group, Incarnation replica) {
+Expected<> LogFolders::remove(GroupId group, Incarnation replica) {
   const Folder* const folder = folder_of(group, replica);
   if (folder == nullptr) return {};
-  const std::error_code error = folder->log->remove(group);
+  if (const std::error_code error = folder->log->remove(group)) {
+    return failure_of(error, fmt::format("the data of group {} could not be deleted", group.value),
+                      folder->log->error_detail());
+  }
   const std::vector<Incarnation> others = replicas_of(group);
   const Folder* const other = others.empty() ? nullptr : folder_of(group, others.front());
   const std::lock_guard lock(mutex_);
-  if (error) {
-    detail_ = folder->log->error_detail();
-    return error;
-  }
   --folders_[static_cast<std::size_t>(folder - folders_.data())].groups;
   if (other != nullptr) homes_[group] = static_cast<std::size_t>(other - folders_.data());
   if (other == nullptr) homes_.erase(group);
@@ -367,11 +350,6 @@ std::vector<GroupId> LogFolders::groups_in(const std::string& folder) const {
 std::shared_ptr<node::SharedSpace> LogFolders::space_of(GroupId group) const {
   const std::lock_guard lock(mutex_);
   return folders_[homes_.at(group)].space;
-}
-
-std::string LogFolders::error_detail() const {
-  const std::lock_guard lock(mutex_);
-  return detail_;
 }
 
 }  // namespace libraft::hosting

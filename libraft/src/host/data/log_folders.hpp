@@ -28,23 +28,24 @@ class LogFolders {
   LogFolders(const HostSetup& setup, Process& process, const SharedLogOptions& options);
 
   // These work like the functions of SharedLog.
-  [[nodiscard]] std::error_code open();
+  [[nodiscard]] Expected<> open();
   [[nodiscard]] std::vector<GroupId> groups() const;
   [[nodiscard]] std::unique_ptr<Storage> storage(GroupId group);
-  [[nodiscard]] std::string error_detail() const;
 
+  /// Returns sentences about what open() has repaired.
+  [[nodiscard]] const std::string& remarks() const { return remarks_; }
   /// Returns the groups that open() has found in several folders, as after the return of a lost one.
   [[nodiscard]] const std::set<GroupId>& repeated() const { return repeated_; }
   /// Returns the incarnation with which each replica of `group` was formatted.
   [[nodiscard]] std::vector<Incarnation> replicas_of(GroupId group) const;
-  /// Returns null if there is no such replica.
-  [[nodiscard]] std::unique_ptr<Storage> storage(GroupId group, Incarnation replica);
-  /// Returns the default if there is no such replica.
-  [[nodiscard]] storage::shared::GroupSummary summary_of(GroupId group, Incarnation replica) const;
+  /// Returns the log that has this replica, which must exist.
+  [[nodiscard]] storage::shared::HostedLog& log_of(GroupId group, Incarnation replica) const {
+    return *folder_of(group, replica)->log;
+  }
   /// Returns the paths of the snapshot files of a replica.
   [[nodiscard]] std::vector<std::string> snapshot_files(GroupId group, Incarnation replica) const;
   /// Succeeds if there is no such replica.
-  [[nodiscard]] std::error_code remove(GroupId group, Incarnation replica);
+  [[nodiscard]] Expected<> remove(GroupId group, Incarnation replica);
 
   /// Returns HostedLog::busy_for of each folder.
   [[nodiscard]] std::map<std::string, Duration> busy_times() const;
@@ -68,7 +69,6 @@ class LogFolders {
     std::size_t groups = 0;
   };
 
-  [[nodiscard]] Expected<> open_all();
   [[nodiscard]] Expected<> find_lost_logs(const Folder& folder);
   [[nodiscard]] Expected<> read_list(const char* name, List& list) const;
   [[nodiscard]] Expected<> read_ids();
@@ -91,11 +91,11 @@ class LogFolders {
   const bool has_peers_;
   std::vector<std::string> lost_logs_;
   std::set<GroupId> repeated_;
+  std::string remarks_;
   mutable std::mutex mutex_;
   // By mutex_:
   std::vector<Folder> folders_;
   std::map<GroupId, std::size_t> homes_;  // the position of the folder of each group
-  std::string detail_;
 };
 
 }  // namespace libraft::hosting

@@ -14,6 +14,10 @@
 namespace libraft::hosting {
 namespace {
 
+std::unique_ptr<Storage> storage_of(const ReplicaStore& store, const SetAsideRecord& record) {
+  return store.logs()->log_of(record.group, record.occupant).storage(record.group);
+}
+
 void describe_copy(const Damage& found, SetAsideRecord& record) {
   record.last = storage::survivor_of(found).last;
   record.is_damaged = !found.description.empty();
@@ -43,7 +47,7 @@ Expected<> copy_placement(const ReplicaStore& store, const std::string& folder, 
 class GroupCopy {
  public:
   GroupCopy(const ReplicaStore& store, const std::string& folder, SetAsideRecord& record)
-      : store_(store), folder_(folder), record_(record), from_(store.logs()->storage(record.group, record.occupant)) {}
+      : store_(store), folder_(folder), record_(record), from_(storage_of(store, record)) {}
 
   Expected<> run() {
     const Expected<storage::OldData> old = storage::open_old_data(*from_, true);
@@ -135,7 +139,7 @@ Expected<> copy_replica(const ReplicaStore& store, const std::string& folder, Se
 
 ReplicaExtent measure_replica(const ReplicaStore& store, const SetAsideRecord& record) {
   if (record.group == routing::kPlacementGroup) return {bytes_in(store.files(), store.placement_folder()), {}};
-  const std::unique_ptr<Storage> replica = store.logs()->storage(record.group, record.occupant);
+  const std::unique_ptr<Storage> replica = storage_of(store, record);
   const Expected<storage::OldData> old = storage::open_old_data(*replica, true);
   if (!old) return {};
   const RecoveredState& state = old->found.state;

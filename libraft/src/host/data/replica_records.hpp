@@ -1,5 +1,4 @@
-// ReplicaRecords: all that a host remembers about the replica of a group besides its data, and the only way to change
-// that. placement/verdict.cpp decides the fate of a replica, and this class carries it out.
+// ReplicaRecords: all that a host remembers about the replica of a group besides its data.
 //
 //   record      folder      it says                                                 it ends
 //   founded     founded/    the group exists, so this host never bootstraps it      when it is deleted
@@ -14,7 +13,6 @@
 #pragma once
 
 #include "host/data/deleted_groups.hpp"
-#include "host/data/foreign_marks.hpp"
 #include "host/data/group_set.hpp"
 #include "host/data/replica_store.hpp"
 #include "host/data/set_aside.hpp"
@@ -22,10 +20,7 @@
 
 #include <libraft/export.hpp>
 
-#include <memory>
-#include <optional>
 #include <span>
-#include <string>
 #include <vector>
 
 namespace libraft::hosting {
@@ -43,62 +38,36 @@ class LIBRAFT_EXPORT ReplicaRecords {
   [[nodiscard]] Expected<> open();
 
   [[nodiscard]] Result<bool> is_founded(GroupId group) const;
-  /// Leaves out the deleted ones, and all after an error.
-  [[nodiscard]] std::vector<GroupId> founded_groups() const;
-  [[nodiscard]] Result<bool> is_declined(GroupId group) const { return declined_->contains(group); }
+  /// Leaves out the deleted ones.
+  [[nodiscard]] std::vector<GroupId> founded_groups() const { return founded_.all(); }
+  [[nodiscard]] bool is_deleted(GroupId group) const { return deleted_.contains(group); }
   [[nodiscard]] core::Tombstone tombstone_of(GroupId group) const;
-  [[nodiscard]] const ForeignMarks& foreign() const { return foreign_; }
-  [[nodiscard]] const SetAside& set_aside() const { return set_aside_; }
-
-  // A replica stays in its place.
+  /// The placement must not create these again.
+  [[nodiscard]] GroupSet& declined() { return declined_; }
+  /// The next cluster of the host must adopt none of these, unless it finds them to be its own.
+  [[nodiscard]] GroupSet& foreign() { return foreign_; }
+  [[nodiscard]] SetAside& set_aside() { return set_aside_; }
 
   /// Call it before a replica joins a group that exists, and before one stops for good. A host that removes a replica
   /// forgets its votes and entries. If a majority did so and created the group again, it would bootstrap a second one.
   [[nodiscard]] Expected<> note_founded(Groups groups);
-  /// The user removes these replicas, so the placement must not create them again.
-  [[nodiscard]] Expected<> decline(Groups groups);
-  [[nodiscard]] Expected<> end_decline(Groups groups);
-  /// The host leaves its cluster. The next one must adopt none of these replicas.
-  [[nodiscard]] Expected<> mark_foreign(Groups groups);
-  /// The placement has found these replicas to be its own.
-  [[nodiscard]] Expected<> admit(std::vector<GroupId> groups);
-  /// The durable state of the newest replica that is set aside keeps the group from starting.
-  void note_in_the_way(GroupId group) { set_aside_.note_in_the_way(group); }
-
-  // A replica leaves its place.
-
   /// Call it before delete_replica(). Leaves out of `groups` those that the host could still bootstrap.
   [[nodiscard]] Expected<> prepare_deletion(std::vector<GroupId>& groups);
   [[nodiscard]] Expected<> delete_replica(GroupId group);
-  /// See SetAside::add().
-  [[nodiscard]] Expected<> set_aside(SetAsideRecord record);
-  /// Completes or undoes what a crash or an error has interrupted. Call it before a node starts in that place.
+  /// Completes or undoes what a crash or an error has interrupted. Call it before a node starts in that place, and
+  /// after a replica has left it.
   [[nodiscard]] Expected<> settle(GroupId group);
-
   /// No host has a replica of these groups, so their ids replace their records. What an error leaves does no
   /// harm, and goes after the next start.
   void forget(std::vector<GroupId> groups, const placement::GroupRanges& all_forgotten);
 
-  // A replica is set aside.
-
-  /// See SetAside::recover().
-  [[nodiscard]] Expected<> recover(SetAsideRecord record, Incarnation founder, placement::Branch& branch);
-  /// See SetAside::replay().
-  [[nodiscard]] Expected<std::unique_ptr<Storage>> replay(const std::string& id) { return set_aside_.replay(id); }
-  /// Frees the place of a replica that is about to be discarded. That needs no room for a copy.
-  [[nodiscard]] Expected<> prepare_discard(const SetAside::Item& item);
-  [[nodiscard]] Expected<> discard(const std::string& id) { return set_aside_.discard(id); }
-
  private:
-  /// A mark must not outlive its replica, because it would keep the next one from serving.
-  [[nodiscard]] Expected<> unmark_if_gone(GroupId group);
-
   const HostSetup& setup_;
   ReplicaStore& store_;
-  std::optional<GroupSet> founded_;
-  std::optional<GroupSet> declined_;
+  GroupSet founded_{setup_.folder + "/founded"};
+  GroupSet declined_{setup_.folder + "/declined"};
+  GroupSet foreign_{setup_.folder + "/foreign"};
   DeletedGroups deleted_;
-  ForeignMarks foreign_;
   Tombstones tombstones_;
   SetAside set_aside_;
 };

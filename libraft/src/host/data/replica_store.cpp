@@ -1,5 +1,6 @@
 #include "host/data/replica_store.hpp"
 
+#include "base/printable.hpp"
 #include "host/data/folders.hpp"
 #include "routing/replicas.hpp"
 #include "storage/survivor.hpp"
@@ -22,7 +23,11 @@ std::string own_address(const HostSetup& setup) {
   return std::find_if(setup.members.begin(), setup.members.end(), is_self)->address;
 }
 
-Expected<> ReplicaStore::open(const SharedLogOptions& options, std::string& remarks) {
+void log(const HostSetup& setup, LogLevel level, std::string_view line) {
+  if (setup.logger->is_enabled(level)) setup.logger->log(level, base::printable(line));
+}
+
+Expected<> ReplicaStore::open(const SharedLogOptions& options) {
   constexpr std::uint64_t kSmallSegmentBytes = 256u << 10;
   files_ = options.files;
   segment_bytes_ = std::min(options.segment_bytes, kSmallSegmentBytes);
@@ -36,9 +41,8 @@ Expected<> ReplicaStore::open(const SharedLogOptions& options, std::string& rema
                   folder + " has the data of a single node, which a host cannot open. Choose another `folder`");
   }
   logs_ = std::make_shared<LogFolders>(setup_, process_, options);
-  if (const std::error_code error = logs_->open())
-    return failure_of(error, "the log could not be opened", logs_->error_detail());
-  remarks = logs_->error_detail();
+  if (auto done = logs_->open(); !done) return failure_of(done.error(), "the log could not be opened");
+  if (!logs_->remarks().empty()) log(setup_, LogLevel::warning, logs_->remarks());
   return finish_old_recoveries();
 }
 
@@ -58,14 +62,9 @@ std::vector<Incarnation> ReplicaStore::replicas_of(GroupId group) const {
 }
 
 Expected<> ReplicaStore::remove(GroupId group, Incarnation replica) const {
-  if (group == kPlacementGroup) {
-    const std::error_code error = remove_folder(*files_, placement_folder());
-    return error ? failure_of(error, placement_folder() + " could not be deleted") : Expected<>();
-  }
-  const std::error_code error = logs_->remove(group, replica);
-  if (!error) return {};
-  return failure_of(error, fmt::format("the data of group {} could not be deleted", group.value),
-                    logs_->error_detail());
+  if (group != kPlacementGroup) return logs_->remove(group, replica);
+  const std::error_code error = remove_folder(*files_, placement_folder());
+  return error ? failure_of(error, placement_folder() + " could not be deleted") : Expected<>();
 }
 
 Expected<> ReplicaStore::recover(Storage& from, Storage& to, Incarnation founder) const {

@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace libraft::hosting {
@@ -22,8 +23,8 @@ class LIBRAFT_EXPORT ReplicaStore {
  public:
   ReplicaStore(const HostSetup& setup, Process& process) : setup_(setup), process_(process) {}
 
-  /// `options` name a file system. `remarks` receives sentences about what the logs have repaired.
-  [[nodiscard]] Expected<> open(const SharedLogOptions& options, std::string& remarks);
+  /// `options` name a file system.
+  [[nodiscard]] Expected<> open(const SharedLogOptions& options);
   void close() { logs_.reset(); }
 
   [[nodiscard]] FileSystem& files() const { return *files_; }
@@ -54,5 +55,6 @@ class LIBRAFT_EXPORT ReplicaStore {
 
 /// Returns the address of this host in HostSetup::members.
 [[nodiscard]] std::string own_address(const HostSetup& setup);
+LIBRAFT_EXPORT void log(const HostSetup& setup, LogLevel level, std::string_view line);
 
 }  // namespace libraft::hosting

@@ -2,7 +2,6 @@
 
 #include "base/descent.hpp"
 #include "base/digest.hpp"
-#include "base/printable.hpp"
 #include "host/data/folders.hpp"
 #include "host/data/replica_copy.hpp"
 #include "routing/replicas.hpp"
@@ -19,14 +18,19 @@
 namespace libraft::hosting {
 namespace {
 
+using placement::ReplicaFacts;
+using placement::verdict_on;
+
 constexpr std::string_view kRecordSuffix = ".record";
 constexpr std::string_view kDiscardedSuffix = ".discarded";
-/// The records of all releases mark the source of a recovery with these words, so they must not change.
-constexpr std::string_view kRecoveryReason = "a recovery on this host has begun with it";
 constexpr std::size_t kRecordBytesMax = 1u << 20;
 
 std::string id_of(std::string_view prefix, std::uint64_t number) {
   return fmt::format("{}-{:08x}", prefix, number & 0xffffffffu);
+}
+
+Tombstones::Log log_of(const SetAsideRecord& record) {
+  return record.is_forked ? Tombstones::Log::forked : Tombstones::Log::plain;
 }
 
 }  // namespace
@@ -34,25 +38,6 @@ std::string id_of(std::string_view prefix, std::uint64_t number) {
 std::string name_of(GroupId group) {
   return group == routing::kPlacementGroup ? "the placement group" : fmt::format("group {}", group.value);
 }
-
-/// Keeps the items that a group gets meanwhile out of listed().
-class SetAside::Unlisted {
- public:
-  Unlisted(SetAside& owner, GroupId group) : owner_(owner) {
-    const std::lock_guard lock(owner_.mutex_);
-    entry_ = owner_.unlisted_after_.emplace(group, owner_.last_sequence_);
-  }
-  ~Unlisted() {
-    const std::lock_guard lock(owner_.mutex_);
-    owner_.unlisted_after_.erase(entry_);
-  }
-  Unlisted(const Unlisted&) = delete;
-  Unlisted& operator=(const Unlisted&) = delete;
-
- private:
-  SetAside& owner_;
-  std::multimap<GroupId, std::uint64_t>::iterator entry_;
-};
 
 // The start.
 
@@ -75,13 +60,13 @@ Expected<> SetAside::open() {
   }
   // A failure keeps only its group from starting.
   for (const GroupId group : unsettled()) {
-    if (const auto done = settle(group); !done) log(LogLevel::error, done.error().reason);
+    if (const auto done = settle(group); !done) log(setup_, LogLevel::error, done.error().reason);
   }
   for (const GroupId group : store_.logs()->repeated()) {
     if (auto done = choose_among_repeated(group); !done) return done;
   }
   if (const std::size_t count = items().size(); count != 0)
-    log(LogLevel::warning, fmt::format("this host keeps replicas that are set aside: {}", count));
+    log(setup_, LogLevel::warning, fmt::format("this host keeps replicas that are set aside: {}", count));
   return {};
 }
 
@@ -111,40 +96,47 @@ Expected<> SetAside::choose_among_repeated(GroupId group) {
   std::vector<std::pair<LogId, Incarnation>> replicas;
   for (const Incarnation replica : store_.replicas_of(group)) {
     std::string reason;
-    const Result<Survivor> found = inspect_survivor(*store_.logs()->storage(group, replica), &reason);
+    const Result<Survivor> found = inspect_survivor(*store_.logs()->log_of(group, replica).storage(group), &reason);
     if (!found) return failure_of(found.error(), name_of(group) + " is in several folders, and cannot be read", reason);
     replicas.emplace_back(found->last, replica);
   }
   std::sort(replicas.begin(), replicas.end());
   for (std::size_t i = 0; i + 1 < replicas.size(); ++i) {
-    SetAsideRecord record{.group = group, .occupant = replicas[i].second};
-    record.reason = "a folder that was missing has returned, and another folder has a newer replica";
-    if (auto done = add_occupant(std::move(record)); !done) return done;
+    const SetAsideRecord record{.group = group, .occupant = replicas[i].second};
+    if (auto done = add(record, verdict_on({ReplicaFacts::kRepeated})); !done) return done;
   }
   return {};
 }
 
 // Setting aside.
 
-Expected<> SetAside::add(SetAsideRecord record) {
-  const Unlisted unlisted(*this, record.group);
+Expected<> SetAside::add(SetAsideRecord record, const placement::Verdict& verdict) {
+  const GroupId group = record.group;
+  Expected<> done = add_unlisted(std::move(record), verdict);
+  list(group);
+  return done;
+}
+
+Expected<> SetAside::add_unlisted(SetAsideRecord record, const placement::Verdict& verdict) {
   if (auto done = settle(record.group); !done) return done;
   const std::vector<Incarnation> stored = store_.replicas_of(record.group);
   if (stored.empty()) return {};
-  record.occupant = stored.front();
-  return add_occupant(std::move(record));
-}
-
-Expected<> SetAside::add_occupant(SetAsideRecord record) {
-  Item item;
-  item.id = id_of(std::to_string(record.group.value), process_.draw());
-  item.record = std::move(record);
+  if (record.occupant == Incarnation{}) record.occupant = stored.front();
+  record.reason = verdict.reason;
+  record.is_forked = verdict.fate == placement::Fate::forked;
+  Item item{.id = id_of(std::to_string(record.group.value), process_.draw()), .record = record, .is_listed = false};
   {
     const std::lock_guard lock(mutex_);
     item.record.sequence = ++last_sequence_;
   }
   show(item);
   return settle(std::move(item));
+}
+
+void SetAside::list(GroupId group) {
+  const std::lock_guard lock(mutex_);
+  if (!items_.contains(group)) return;
+  for (Item& item : items_.at(group)) item.is_listed = true;
 }
 
 Expected<> SetAside::settle(GroupId group) {
@@ -166,23 +158,27 @@ Expected<> SetAside::settle(Item item) {
     show(item);
   }
   if (done && (record.step == Step::copied || record.step == Step::recovering)) {
-    const bool is_empty =
-        record.step == Step::copied && record.last == LogId{} && !record.is_damaged && !record.has_state;
     done = write(item, record.step);
     if (done) done = store_.remove(record.group, record.occupant);
-    if (done) done = write(item, is_empty ? Step::discarded : Step::kept);
-    if (done && is_empty)
-      log(LogLevel::info, fmt::format("deleted the replica of {}, because it is empty", name_of(record.group)));
+    if (done) done = judge(item, false);
   }
-  if (done && record.step == Step::recovered) {
-    done = write(item, record.is_damaged ? Step::kept : Step::discarded);
-    if (done && !record.is_damaged)
-      log(LogLevel::info,
-          fmt::format("deleted {}, because the recovery of {} has all of it", item.id, name_of(record.group)));
-  }
+  if (done && record.step == Step::recovered) done = judge(item, true);
   if (done && record.step == Step::discarded) done = erase(item);
   if (done) return {};
   return failure_of(done.error(), name_of(record.group) + " could not be set aside");
+}
+
+Expected<> SetAside::judge(Item& item, bool is_contained) {
+  const SetAsideRecord& record = item.record;
+  const placement::Verdict verdict =
+      verdict_on(ReplicaFacts{ReplicaFacts::kCopied}
+                     .with(ReplicaFacts::kEmpty, record.last == LogId{} && !record.has_state)
+                     .with(ReplicaFacts::kDamaged, record.is_damaged)
+                     .with(ReplicaFacts::kContained, is_contained));
+  if (verdict.fate != placement::Fate::deleted) return write(item, Step::kept);
+  log(setup_, LogLevel::info,
+      fmt::format("deleted the replica of {}, because {}", name_of(record.group), verdict.reason));
+  return write(item, Step::discarded);
 }
 
 Expected<> SetAside::copy(Item& item) {
@@ -200,8 +196,9 @@ Expected<> SetAside::copy(Item& item) {
   record.step = Step::copied;
   show(item);
   if (record.last != LogId{} || record.is_damaged || record.has_state) {
-    log(LogLevel::warning, fmt::format("set the replica of {} aside as {}, with {} bytes, because {}",
-                                       name_of(record.group), item.id, item.bytes, record.reason));
+    log(setup_, LogLevel::warning,
+        fmt::format("set the replica of {} aside as {}, with {} bytes, because {}", name_of(record.group), item.id,
+                    item.bytes, record.reason));
   }
   return {};
 }
@@ -233,9 +230,10 @@ void SetAside::show(const Item& item) {
 
 Expected<> SetAside::recover(SetAsideRecord record, Incarnation founder, placement::Branch& branch) {
   const GroupId group = record.group;
-  const Unlisted unlisted(*this, group);
-  record.reason = kRecoveryReason;
-  return add(std::move(record)).and_then([&] { return recover(group, founder, branch); });
+  Expected<> done = add_unlisted(std::move(record), verdict_on({ReplicaFacts::kRecoveryBegins}));
+  if (done) done = recover(group, founder, branch);
+  list(group);
+  return done;
 }
 
 Expected<> SetAside::recover(GroupId group, Incarnation founder, placement::Branch& branch) {
@@ -249,7 +247,7 @@ Expected<> SetAside::recover(GroupId group, Incarnation founder, placement::Bran
                                 [&](const Item& a, const Item& b) { return rank_of(a) < rank_of(b); });
   item.record.occupant = group == routing::kPlacementGroup ? Incarnation{} : founder;
   item.record.step = Step::recovering;
-  item.record.reason = kRecoveryReason;
+  item.record.reason = placement::kRecoveryReason;
   show(item);
   Expected<> done = write(item, Step::recovering);
   const std::string source = item.record.is_replayed ? replay_folder_of(item) : folder_of(item);
@@ -284,8 +282,16 @@ Expected<std::unique_ptr<Storage>> SetAside::replay(const std::string& id) {
   return store_.wal(folder);
 }
 
-Expected<> SetAside::discard(const std::string& id) {
-  Item item = find(id).value();
+Expected<> SetAside::free_place_of(const Item& item) {
+  const SetAsideRecord& record = item.record;
+  if (record.step != Step::stopped || record.group == GroupId{}) return settle(record.group);
+  // Without room for a tombstone, the replica counts as a lost disk.
+  Expected<> written = tombstones_.add_for(*store_.logs(), {&record.group, 1}, log_of(record));
+  if (!written && written.error().error != errc::no_space) return written;
+  return store_.remove(record.group, record.occupant);
+}
+
+Expected<> SetAside::discard(Item item, const placement::Verdict& verdict) {
   if (item.lost_log.empty()) {
     Expected<> done = write(item, Step::discarded);
     if (done) done = erase(item);
@@ -295,9 +301,9 @@ Expected<> SetAside::discard(const std::string& id) {
     if (!error) error = remove_folder(store_.files(), item.lost_log);
     if (error) return failure_of(error, item.lost_log);
     const std::lock_guard lock(mutex_);
-    std::erase_if(lost_logs_, [&id](const Item& each) { return each.id == id; });
+    std::erase_if(lost_logs_, [&item](const Item& each) { return each.id == item.id; });
   }
-  log(LogLevel::warning, fmt::format("deleted {}, which was set aside, because an operator has discarded it", id));
+  log(setup_, LogLevel::warning, fmt::format("deleted {}, which was set aside, because {}", item.id, verdict.reason));
   return {};
 }
 
@@ -335,16 +341,8 @@ std::vector<SetAside::Item> SetAside::items() const {
 }
 
 std::vector<SetAside::Item> SetAside::listed() const {
-  const std::lock_guard lock(mutex_);
-  std::vector<Item> all = lost_logs_;
-  for (const auto& [group, items] : items_) {
-    const auto unlisted = unlisted_after_.lower_bound(group);
-    const bool is_busy = unlisted != unlisted_after_.end() && unlisted->first == group;
-    for (const Item& item : items) {
-      if (item.record.step != Step::discarded && (!is_busy || item.record.sequence <= unlisted->second))
-        all.push_back(item);
-    }
-  }
+  std::vector<Item> all = items();
+  std::erase_if(all, [](const Item& each) { return !each.is_listed || each.record.step == Step::discarded; });
   return all;
 }
 
@@ -378,7 +376,7 @@ bool SetAside::has_lost_log() const {
 
 bool SetAside::is_needed_by_recovery(const Item& item) const {
   const SetAsideRecord& record = item.record;
-  if (record.reason != kRecoveryReason || record.step == Step::recovered || record.step == Step::discarded)
+  if (record.reason != placement::kRecoveryReason || record.step == Step::recovered || record.step == Step::discarded)
     return false;
   return record.step != Step::kept || store_.replicas_of(record.group).empty();
 }
@@ -386,10 +384,6 @@ bool SetAside::is_needed_by_recovery(const Item& item) const {
 bool SetAside::owns_state(const Item& item) const {
   const GroupId group = item.record.group;
   return group != routing::kPlacementGroup && items_of(group).back().id == item.id && store_.replicas_of(group).empty();
-}
-
-void SetAside::log(LogLevel level, const std::string& line) const {
-  if (setup_.logger->is_enabled(level)) setup_.logger->log(level, base::printable(line));
 }
 
 }  // namespace libraft::hosting

@@ -8,7 +8,7 @@
 #include "host/data/replica_store.hpp"
 #include "host/data/set_aside_record.hpp"
 #include "host/data/tombstones.hpp"
-#include "placement/map/cluster_map.hpp"
+#include "placement/verdict.hpp"
 
 #include <libraft/export.hpp>
 #include <libraft/group_host.hpp>
@@ -34,6 +34,7 @@ class LIBRAFT_EXPORT SetAside {
     SetAsideRecord record;
     std::uint64_t bytes = 0;
     bool is_in_the_way = false;
+    bool is_listed = true;      ///< false while the call that makes it runs
     std::string lost_log = {};  ///< the path of a whole log, which has no record on the disk
     LogId last_in_place = {};   ///< takes the place of `record.last` while the copy fails
 
@@ -53,17 +54,20 @@ class LIBRAFT_EXPORT SetAside {
   /// Reads the records, and sets the outdated replicas of LogFolders::repeated() aside.
   [[nodiscard]] Expected<> open();
 
-  /// Sets a replica aside whose node has ended. `record` has its group, its reason, and what is known of its history.
-  /// It deletes a replica without any entry. After a failure, the group is not settled.
-  [[nodiscard]] Expected<> add(SetAsideRecord record);
+  /// Sets a replica aside whose node has ended. `record` has its group, and what is known of its history. After a
+  /// failure, the group is not settled.
+  [[nodiscard]] Expected<> add(SetAsideRecord record, const placement::Verdict& verdict);
   /// Completes or undoes the steps that a crash or an error has interrupted.
   [[nodiscard]] Expected<> settle(GroupId group);
-  /// Calls add(), and fills the place with a recovery from the newest copy of the parent of `founder`. `branch`
+  /// Like add(), and fills the place with a recovery from the newest copy of the parent of `founder`. `branch`
   /// receives the end of that copy.
   [[nodiscard]] Expected<> recover(SetAsideRecord record, Incarnation founder, placement::Branch& branch);
   /// Returns a storage in which this host is the only voter of a copy, so that a node can apply all of its entries.
   [[nodiscard]] Expected<std::unique_ptr<Storage>> replay(const std::string& id);
-  [[nodiscard]] Expected<> discard(const std::string& id);
+  /// Frees the place of a replica that is about to be discarded. That needs no room for a copy.
+  [[nodiscard]] Expected<> free_place_of(const Item& item);
+  /// The verdict must be `deleted`.
+  [[nodiscard]] Expected<> discard(Item item, const placement::Verdict& verdict);
   void note_in_the_way(GroupId group);
 
   /// Ascending by group, and then by age.
@@ -81,21 +85,23 @@ class LIBRAFT_EXPORT SetAside {
 
  private:
   using Step = SetAsideRecord::Step;
-  class Unlisted;
 
   [[nodiscard]] Expected<> read(const std::string& name);
   [[nodiscard]] Expected<> choose_among_repeated(GroupId group);
-  [[nodiscard]] Expected<> add_occupant(SetAsideRecord record);
+  /// Takes the first replica of the group, unless `record` names one.
+  [[nodiscard]] Expected<> add_unlisted(SetAsideRecord record, const placement::Verdict& verdict);
+  void list(GroupId group);
   [[nodiscard]] Expected<> recover(GroupId group, Incarnation founder, placement::Branch& branch);
   [[nodiscard]] Expected<> settle(Item item);
   [[nodiscard]] Expected<> copy(Item& item);
+  /// Keeps a copy whose place is free, or drops it.
+  [[nodiscard]] Expected<> judge(Item& item, bool is_contained);
   [[nodiscard]] Expected<> erase(const Item& item);
   /// Makes the step durable, and then shows it.
   [[nodiscard]] Expected<> write(Item& item, Step step);
   void show(const Item& item);
   [[nodiscard]] std::string folder_of(const Item& item) const { return folder_ + '/' + item.id; }
   [[nodiscard]] std::string replay_folder_of(const Item& item) const { return folder_of(item) + "/replayed"; }
-  void log(LogLevel level, const std::string& line) const;
 
   const HostSetup& setup_;
   Process& process_;
@@ -106,13 +112,8 @@ class LIBRAFT_EXPORT SetAside {
   // By mutex_:
   std::map<GroupId, std::vector<Item>> items_;  // ascending by sequence
   std::vector<Item> lost_logs_;
-  std::multimap<GroupId, std::uint64_t> unlisted_after_;  // a sequence
   std::uint64_t last_sequence_ = 0;
 };
-
-[[nodiscard]] inline Tombstones::Log log_of(const SetAsideRecord& record) {
-  return record.is_forked ? Tombstones::Log::forked : Tombstones::Log::plain;
-}
 
 /// Returns "group 7" or "the placement group".
 [[nodiscard]] std::string name_of(GroupId group);

@@ -92,7 +92,7 @@ Expected<> Tombstones::add_for(const LogFolders& logs, std::span<const GroupId> 
   std::vector<OfGroup> tombstones;
   for (const GroupId group : groups) {
     for (const Incarnation replica : logs.replicas_of(group)) {
-      const storage::shared::GroupSummary stored = logs.summary_of(group, replica);
+      const storage::shared::GroupSummary stored = logs.log_of(group, replica).summary_of(group);
       if (stored.term == Term{}) continue;
       const Result<protocol::Metadata> metadata = protocol::decode_metadata(stored.memo);
       core::Tombstone tombstone{stored.term, stored.last, metadata ? metadata->founder : Incarnation{}};

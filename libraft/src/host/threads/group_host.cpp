@@ -140,7 +140,7 @@ std::error_code GroupHost::create(std::vector<GroupId> groups, CreateOptions opt
 }
 
 std::error_code GroupHost::remove(std::vector<GroupId> groups, std::string* reason) {
-  return wait_for_outcome(impl_->local.remove(std::move(groups)), reason);
+  return wait_for_outcome(impl_->cluster.removals().remove(std::move(groups)), reason);
 }
 
 std::vector<SetAsideReplica> GroupHost::set_aside() const {
@@ -149,7 +149,7 @@ std::vector<SetAsideReplica> GroupHost::set_aside() const {
 
 Result<Backup> GroupHost::back_up_set_aside(std::string_view id, std::string* reason) {
   if (hosting::WorkerRuntime::is_any_needed_here()) return hosting::hand_out(hosting::deadlock_failure(), reason);
-  return hosting::result_of(hosting::wait_for(impl_->local.back_up(std::string(id))), reason);
+  return hosting::result_of(hosting::wait_for(impl_->cluster.removals().back_up(std::string(id))), reason);
 }
 
 std::error_code GroupHost::discard_set_aside(std::string_view id, std::string* reason) {
@@ -159,7 +159,7 @@ std::error_code GroupHost::discard_set_aside(std::string_view id, std::string* r
 
 std::error_code GroupHost::force_discard_set_aside(std::string_view id, std::string* reason) {
   if (hosting::WorkerRuntime::is_any_needed_here()) return hosting::hand_out(hosting::deadlock_failure(), reason);
-  return wait_for_outcome(impl_->local.discard(std::string(id), hosting::LocalGroups::Discard::forced), reason);
+  return wait_for_outcome(impl_->cluster.removals().discard(std::string(id), hosting::Removals::Discard::forced), reason);
 }
 
 std::error_code GroupHost::set_options(const LiveOptions& change, std::string* reason) {
@@ -278,13 +278,14 @@ HostSummary GroupHost::summary() const {
     summary.set_aside_bytes += replica.bytes;
   }
   summary.metrics.log_lines_dropped = impl_->local.setup.logger->lines_dropped();
+  hosting::add_host(id(), impl_->process.link_errors(), summary);
   return summary;
 }
 
 std::vector<UnhealthyGroup> GroupHost::unhealthy() const {
   std::vector<UnhealthyGroup> found;
   for (const hosting::Replica& replica : impl_->local.table->contents().replicas) {
-    std::string problem = hosting::problem_of(replica.node->status(), impl_->voters_wanted(replica.group)).text;
+    std::string problem = hosting::worst_problem_of(replica.node->status(), impl_->voters_wanted(replica.group));
     if (!problem.empty()) found.push_back({replica.group, std::move(problem)});
   }
   return found;

@@ -33,7 +33,7 @@ struct NodeParts {
   Identity identity;
   const OwnVersions versions;
   Reporter reporter;
-  StatusBoard board;
+  StatusBoard board{setup.on_change};
   std::uint64_t draws = 0;
   const std::uint64_t start = draw();  ///< see protocol::Owner
 };
