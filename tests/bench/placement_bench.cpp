@@ -37,7 +37,8 @@ class Leader {
     }
   }
   void apply(const std::vector<Command>& commands) {
-    shared_.change([&](ClusterMap& map) { map.apply(commands, {++at_}, kPlacementVersion); });
+    own_.apply(commands, {++at_}, kPlacementVersion);
+    shared_.publish(0, own_);
   }
   /// Runs rounds until the operation is done and the map is settled.
   void complete(Operation operation) {
@@ -82,6 +83,7 @@ class Leader {
     return seen;
   }
 
+  ClusterMap own_;
   SharedMap shared_{[] {}};
   Agent agent_{{kSelf, "1", 1'000'000}, std::chrono::seconds(20)};
   Liveness hosts_;

@@ -170,6 +170,7 @@ class Change {
     group->seen_at = {};
     group->branch = {};
     group->useless.clear();
+    group->outages_ms.clear();
     set_members(*group, {{command.host}});
   }
   void operator()(const ReportBranch& report) {
@@ -266,6 +267,14 @@ class Change {
     map_.groups.erase(command.group);
     map_.forgotten.add(command.group);
   }
+  void operator()(const NoteOutage& note) {
+    if (HostEntry* const host = find(note.host); host != nullptr && note.group == GroupId{})
+      host->outage_ms = note.outage_ms;
+    GroupEntry* const group = find(note.group);
+    if (group == nullptr || !group->needs(note.host)) return;
+    group->outages_ms.erase(note.host);
+    if (note.outage_ms != 0) group->outages_ms[note.host] = note.outage_ms;
+  }
 
  private:
   [[nodiscard]] HostEntry* find(NodeId id) {
@@ -344,6 +353,7 @@ class Change {
       if (is_known && !contains(group.leavers, host)) group.leavers.push_back(host);
     }
     std::erase_if(group.leavers, [&group](NodeId host) { return group.needs(host); });
+    std::erase_if(group.outages_ms, [&group](const auto& each) { return !group.needs(each.first); });
   }
 
   ClusterMap& map_;

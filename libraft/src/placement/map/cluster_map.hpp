@@ -23,8 +23,9 @@
 
 namespace libraft::placement {
 
-/// The state machine version of the placement group, and its floor. old_rules.hpp has the versions before it.
-inline constexpr std::uint32_t kPlacementVersion = 3;
+/// The state machine version of the placement group, and its floor. old_rules.hpp has the versions before that.
+inline constexpr std::uint32_t kPlacementVersion = 4;
+inline constexpr std::uint32_t kPlacementFloor = 3;
 
 /// What the placement group knows about its own recoveries.
 struct Lineage {
@@ -181,13 +182,19 @@ struct ReportLoading {
 struct ForgetGroup {
   GroupId group;
 };
+/// Records the clock of OutageWatch, so that the next leader goes on from there. It needs the version 4.
+struct NoteOutage {
+  GroupId group;  ///< zero for the host as a whole
+  NodeId host;
+  std::uint64_t outage_ms = 0;
+};
 
 /// The position of an alternative is its kind in the log.
 using Command =
     std::variant<AddHost, ReportHost, JoinHost, DrainHost, ForgetHost, WantGroup, PlaceGroup, RestoreGroup, DeleteGroup,
                  MoveGroup, ReportGroup, LeaveGroup, BeginRebalance, EndRebalance, ReplaceGroup, NoteRecovery,
                  ReportCondition, NoteHealth, SetMaintenance, ReportSize, SetFactor, DeclineGroup, HoldLog,
-                 ReleaseLeavers, CancelMoves, ReportBranch, JudgeVoter, ReportLoading, ForgetGroup>;
+                 ReleaseLeavers, CancelMoves, ReportBranch, JudgeVoter, ReportLoading, ForgetGroup, NoteOutage>;
 
 /// Invariant: the id of a removed host or a deleted group stays, so that nothing else gets it. No leaver of a group is
 /// needed by it. A copy takes time for the hosts only.

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -58,9 +59,10 @@ struct HostEntry {
   std::uint64_t groups_max = 0;
   HostCondition condition = {};
   Health health = Health::well;
-  bool is_dead = false;  ///< it has been silent for HostSetup::replace_after, and has not been up for as long since
+  bool is_dead = false;  ///< its outage has reached HostSetup::replace_after, and is not back at zero yet
   bool is_in_maintenance = false;
-  bool is_loading = false;  ///< it makes progress with the start of its groups
+  bool is_loading = false;      ///< it makes progress with the start of its groups
+  std::uint64_t outage_ms = 0;  ///< see NoteOutage
 
   friend bool operator==(const HostEntry&, const HostEntry&) = default;
 };
@@ -106,6 +108,7 @@ struct GroupEntry {
   /// The hosts whose replicas have been of no use to the leader for long. The planner replaces such a voter. One that
   /// has failed to join stays listed, so that the next move avoids it.
   std::vector<NodeId> useless = {};
+  std::map<NodeId, std::uint64_t> outages_ms = {};  ///< see NoteOutage; only of hosts that it needs
 
   /// Returns true if it was deleted, or if the user has removed all of its replicas.
   [[nodiscard]] bool is_gone() const {

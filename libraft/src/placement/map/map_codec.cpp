@@ -4,6 +4,7 @@
 #include "placement/map/old_rules.hpp"
 
 #include <algorithm>
+#include <concepts>
 #include <limits>
 #include <string>
 #include <utility>
@@ -16,217 +17,6 @@ using codec::MaybeConst;
 constexpr std::uint8_t kCommandsFormat = 1;
 constexpr std::size_t kAnyCount = std::numeric_limits<std::size_t>::max();
 constexpr CodecLimits kMapLimits{.bytes_max = kAnyCount};
-
-void map_fields(auto& io, MaybeConst<std::vector<NodeId>> auto& hosts) {
-  for (auto& host : io.count(hosts, kAnyCount, 1)) io.varint(host.value);
-}
-
-void map_fields(auto& io, MaybeConst<std::vector<Incarnation>> auto& founders) {
-  for (auto& founder : io.count(founders, kAnyCount, sizeof(Incarnation))) io.fixed(founder.value);
-}
-
-void map_fields(auto& io, MaybeConst<std::vector<Peer>> auto& peers) {
-  for (auto& peer : io.count(peers, kMapLimits.peers_max, 1)) {
-    io.varint(peer.id.value);
-    io.text(peer.address, kMapLimits.address_bytes_max);
-  }
-}
-
-void map_fields(auto& io, MaybeConst<ReplicaSet> auto& set) {
-  map_fields(io, set.voters);
-  map_fields(io, set.learners);
-}
-
-void map_fields(auto& io, MaybeConst<HostCondition> auto& condition) {
-  io.varint(condition.capacity_bytes);
-  io.text(condition.problem, HostCondition::kProblemBytesMax);
-  io.boolean(condition.has_handed_over);
-}
-
-void map_fields(auto& io, MaybeConst<Branch> auto& branch) {
-  io.fixed(branch.parent.value);
-  io.varint(branch.last.index.value, branch.last.term.value);
-}
-
-// Commands.
-
-void map_fields(auto& io, MaybeConst<AddHost> auto& command) {
-  io.varint(command.host.value);
-  io.text(command.address, kMapLimits.address_bytes_max);
-}
-void map_fields(auto& io, MaybeConst<ReportHost> auto& command) {
-  io.varint(command.host.value);
-  io.text(command.address, kMapLimits.address_bytes_max);
-}
-void map_fields(auto& io, MaybeConst<JoinHost> auto& command) {
-  io.varint(command.host.value, command.groups_max);
-  io.text(command.zone, kMapLimits.address_bytes_max);
-}
-void map_fields(auto& io, MaybeConst<DrainHost> auto& command) {
-  io.varint(command.host.value);
-}
-void map_fields(auto& io, MaybeConst<ForgetHost> auto& command) {
-  io.varint(command.host.value);
-}
-void map_fields(auto& io, MaybeConst<WantGroup> auto& command) {
-  io.varint(command.group.value, command.factor);
-}
-void map_fields(auto& io, MaybeConst<PlaceGroup> auto& command) {
-  io.varint(command.group.value, command.leader.value);
-  map_fields(io, command.voters);
-}
-void map_fields(auto& io, MaybeConst<RestoreGroup> auto& command) {
-  io.varint(command.group.value, command.factor, command.host.value);
-  io.fixed(command.source);
-}
-void map_fields(auto& io, MaybeConst<DeleteGroup> auto& command) {
-  io.varint(command.group.value);
-}
-void map_fields(auto& io, MaybeConst<MoveGroup> auto& command) {
-  io.varint(command.group.value, command.revision.value, command.leader.value);
-  map_fields(io, command.target);
-}
-void map_fields(auto& io, MaybeConst<ReportGroup> auto& command) {
-  io.varint(command.group.value, command.commit.value, command.revision.value);
-  io.fixed(command.founder.value);
-  map_fields(io, command.voters);
-  map_fields(io, command.learners);
-}
-void map_fields(auto& io, MaybeConst<LeaveGroup> auto& command) {
-  io.varint(command.group.value, command.revision.value, command.host.value);
-}
-void map_fields(auto& /*io*/, MaybeConst<BeginRebalance> auto& /*command*/) {}
-void map_fields(auto& io, MaybeConst<EndRebalance> auto& command) {
-  io.varint(command.begun_at.value);
-}
-void map_fields(auto& io, MaybeConst<ReplaceGroup> auto& command) {
-  io.varint(command.group.value, command.host.value, command.factor);
-  io.fixed(command.replaces.value, command.founder.value, command.source);
-}
-void map_fields(auto& io, MaybeConst<NoteRecovery> auto& command) {
-  io.fixed(command.founder.value, command.parent.value);
-  io.boolean(command.is_complete);
-}
-void map_fields(auto& io, MaybeConst<ReportCondition> auto& command) {
-  io.varint(command.host.value);
-  map_fields(io, command.condition);
-}
-void map_fields(auto& io, MaybeConst<NoteHealth> auto& command) {
-  io.varint(command.host.value);
-  io.choice(command.health, HostEntry::Health::silent);
-  io.boolean(command.is_dead);
-}
-void map_fields(auto& io, MaybeConst<SetMaintenance> auto& command) {
-  io.varint(command.host.value);
-  io.boolean(command.is_on);
-}
-void map_fields(auto& io, MaybeConst<ReportSize> auto& command) {
-  io.varint(command.group.value, command.bytes);
-}
-void map_fields(auto& io, MaybeConst<SetFactor> auto& command) {
-  io.varint(command.group.value, command.factor);
-}
-void map_fields(auto& io, MaybeConst<DeclineGroup> auto& command) {
-  io.varint(command.group.value, command.host.value);
-  io.boolean(command.is_declined);
-}
-void map_fields(auto& io, MaybeConst<HoldLog> auto& command) {
-  io.varint(command.group.value, command.from.value);
-}
-void map_fields(auto& io, MaybeConst<ReleaseLeavers> auto& command) {
-  io.varint(command.group.value, command.revision.value);
-}
-void map_fields(auto& io, MaybeConst<CancelMoves> auto& command) {
-  io.varint(command.after.value);
-}
-void map_fields(auto& io, MaybeConst<ReportBranch> auto& command) {
-  io.varint(command.group.value);
-  io.fixed(command.founder.value);
-  map_fields(io, command.branch);
-}
-void map_fields(auto& io, MaybeConst<JudgeVoter> auto& command) {
-  io.varint(command.group.value, command.revision.value, command.host.value);
-  io.boolean(command.is_useless);
-}
-void map_fields(auto& io, MaybeConst<ReportLoading> auto& command) {
-  io.varint(command.host.value);
-  io.boolean(command.is_loading);
-}
-void map_fields(auto& io, MaybeConst<ForgetGroup> auto& command) {
-  io.varint(command.group.value);
-}
-
-template <std::size_t kPosition = 0>
-void read_command(codec::Decoder& io, std::size_t kind, Command& command) {
-  if constexpr (kPosition == std::variant_size_v<Command>) {
-    io.in.fail(errc::unknown_kind, "an unknown kind of command");
-  } else {
-    kind == kPosition ? map_fields(io, command.emplace<kPosition>()) : read_command<kPosition + 1>(io, kind, command);
-  }
-}
-
-// The map.
-
-void map_fields(auto& io, MaybeConst<HostEntry> auto& host) {
-  io.text(host.address, kMapLimits.address_bytes_max);
-  io.text(host.zone, kMapLimits.address_bytes_max);
-  io.choice(host.state, HostEntry::State::removed);
-  io.boolean(host.has_moved, host.is_moving, host.has_joined);
-  io.varint(host.groups_max);
-}
-
-void map_fields(auto& io, MaybeConst<GroupEntry> auto& group) {
-  io.choice(group.state, GroupEntry::State::recovering);
-  io.varint(group.factor, group.leader.value, group.seen_at.value, group.revision.value);
-  io.fixed(group.founder.value, group.source);
-  map_fields(io, group.members);
-  map_fields(io, group.leavers);
-  if (io.presence(group.target)) map_fields(io, *group.target);
-}
-
-void entries(codec::Encoder& io, const auto& all) {
-  for (const auto& [id, entry] : io.count(all, kAnyCount, 1)) {
-    io.varint(id.value);
-    map_fields(io, entry);
-  }
-}
-
-template <class Id, class Value>
-void entries(codec::Decoder& io, std::map<Id, Value>& all) {
-  for (std::size_t left = io.in.count("a count", kAnyCount, 1); left > 0 && !io.in.failed(); --left) {
-    map_fields(io, all[Id{io.in.varint("an id")}]);
-  }
-}
-
-/// Each format adds fields to all groups. So a decoder collects them in a `groups` of its own, whose entries can
-/// change.
-void first_fields(auto& io, MaybeConst<ClusterMap> auto& map, auto& groups) {
-  io.varint(map.rebalance.value, map.rebalanced.value);
-  io.boolean(map.has_adopted);
-  entries(io, map.hosts);
-  entries(io, groups);
-}
-
-void lineage_fields(auto& io, MaybeConst<ClusterMap> auto& map, auto& groups) {
-  io.fixed(map.lineage.founder.value);
-  io.boolean(map.lineage.is_complete);
-  map_fields(io, map.lineage.ancestors);
-  for (auto& [id, group] : groups) map_fields(io, group.ancestors);
-}
-
-void condition_fields(auto& io, MaybeConst<ClusterMap> auto& map, auto& groups) {
-  io.varint(map.cancelled.value);
-  for (auto& [id, host] : map.hosts) {
-    map_fields(io, host.condition);
-    io.choice(host.health, HostEntry::Health::silent);
-    io.boolean(host.is_dead, host.is_in_maintenance);
-  }
-  for (auto& [id, group] : groups) {
-    io.varint(group.bytes, group.held_from.value, group.released_at.value);
-    io.boolean(group.is_shrinking);
-    map_fields(io, group.decliners);
-  }
-}
 
 /// Each range has its distance from the end of the last one, and its length minus one.
 void range_fields(codec::Encoder& io, const GroupRanges& all) {
@@ -249,20 +39,132 @@ void range_fields(codec::Decoder& io, GroupRanges& all) {
   }
 }
 
-void verdict_fields(auto& io, MaybeConst<ClusterMap> auto& map, auto& groups) {
-  for (auto& [id, host] : map.hosts) io.boolean(host.is_loading);
-  for (auto& [id, group] : groups) map_fields(io, group.useless);
-  range_fields(io, map.forgotten);
+/// The fields of each value, for an Encoder or a Decoder.
+template <class Io>
+struct Grammar {
+  void of(MaybeConst<bool> auto& flag) { io.boolean(flag); }
+  void of(MaybeConst<std::uint64_t> auto& number) { io.varint(number); }
+  void of(MaybeConst<NodeId, GroupId, LogIndex, Term> auto& number) { io.varint(number.value); }
+  void of(MaybeConst<Incarnation> auto& founder) { io.fixed(founder.value); }
+  void of(MaybeConst<std::string> auto& text) { io.text(text, kMapLimits.address_bytes_max); }
+  void of(MaybeConst<HostEntry::State> auto& state) { io.choice(state, HostEntry::State::removed); }
+  void of(MaybeConst<HostEntry::Health> auto& health) { io.choice(health, HostEntry::Health::silent); }
+  void of(MaybeConst<GroupEntry::State> auto& state) { io.choice(state, GroupEntry::State::recovering); }
+  void of(MaybeConst<std::vector<NodeId>> auto& hosts) { list(hosts, kAnyCount, 1); }
+  void of(MaybeConst<std::vector<Incarnation>> auto& founders) { list(founders, kAnyCount, sizeof(Incarnation)); }
+  void of(MaybeConst<std::vector<Peer>> auto& peers) { list(peers, kMapLimits.peers_max, 1); }
+  void of(MaybeConst<Peer> auto& peer) { all(peer.id, peer.address); }
+  void of(MaybeConst<ReplicaSet> auto& set) { all(set.voters, set.learners); }
+  void of(MaybeConst<Branch> auto& branch) { all(branch.parent, branch.last.index, branch.last.term); }
+  void of(MaybeConst<HostCondition> auto& condition) {
+    of(condition.capacity_bytes);
+    io.text(condition.problem, HostCondition::kProblemBytesMax);
+    of(condition.has_handed_over);
+  }
+
+  // Commands.
+  void of(MaybeConst<AddHost, ReportHost> auto& it) { all(it.host, it.address); }
+  void of(MaybeConst<JoinHost> auto& it) { all(it.host, it.groups_max, it.zone); }
+  void of(MaybeConst<DrainHost, ForgetHost> auto& it) { of(it.host); }
+  void of(MaybeConst<WantGroup, SetFactor> auto& it) { all(it.group, it.factor); }
+  void of(MaybeConst<PlaceGroup> auto& it) { all(it.group, it.leader, it.voters); }
+  void of(MaybeConst<RestoreGroup> auto& it) {
+    all(it.group, it.factor, it.host);
+    io.fixed(it.source);
+  }
+  void of(MaybeConst<DeleteGroup, ForgetGroup> auto& it) { of(it.group); }
+  void of(MaybeConst<MoveGroup> auto& it) { all(it.group, it.revision, it.leader, it.target); }
+  void of(MaybeConst<ReportGroup> auto& it) {
+    all(it.group, it.commit, it.revision, it.founder, it.voters, it.learners);
+  }
+  void of(MaybeConst<LeaveGroup> auto& it) { all(it.group, it.revision, it.host); }
+  void of(MaybeConst<BeginRebalance> auto& /*it*/) {}
+  void of(MaybeConst<EndRebalance> auto& it) { of(it.begun_at); }
+  void of(MaybeConst<ReplaceGroup> auto& it) {
+    all(it.group, it.host, it.factor, it.replaces, it.founder);
+    io.fixed(it.source);
+  }
+  void of(MaybeConst<NoteRecovery> auto& it) { all(it.founder, it.parent, it.is_complete); }
+  void of(MaybeConst<ReportCondition> auto& it) { all(it.host, it.condition); }
+  void of(MaybeConst<NoteHealth> auto& it) { all(it.host, it.health, it.is_dead); }
+  void of(MaybeConst<SetMaintenance> auto& it) { all(it.host, it.is_on); }
+  void of(MaybeConst<ReportSize> auto& it) { all(it.group, it.bytes); }
+  void of(MaybeConst<DeclineGroup> auto& it) { all(it.group, it.host, it.is_declined); }
+  void of(MaybeConst<HoldLog> auto& it) { all(it.group, it.from); }
+  void of(MaybeConst<ReleaseLeavers> auto& it) { all(it.group, it.revision); }
+  void of(MaybeConst<CancelMoves> auto& it) { of(it.after); }
+  void of(MaybeConst<ReportBranch> auto& it) { all(it.group, it.founder, it.branch); }
+  void of(MaybeConst<JudgeVoter> auto& it) { all(it.group, it.revision, it.host, it.is_useless); }
+  void of(MaybeConst<ReportLoading> auto& it) { all(it.host, it.is_loading); }
+  void of(MaybeConst<NoteOutage> auto& it) { all(it.group, it.host, it.outage_ms); }
+
+  // The map.
+  void of(MaybeConst<HostEntry> auto& host) {
+    all(host.address, host.zone, host.state, host.has_moved, host.is_moving, host.has_joined, host.groups_max);
+  }
+  void of(MaybeConst<GroupEntry> auto& group) {
+    all(group.state, group.factor, group.leader, group.seen_at, group.revision, group.founder);
+    io.fixed(group.source);
+    all(group.members, group.leavers);
+    if (io.presence(group.target)) of(*group.target);
+  }
+  /// Each format adds fields to all groups. So a decoder collects them in a `groups` of its own, whose entries can
+  /// change.
+  void snapshot(MapFormat format, MaybeConst<ClusterMap> auto& map, auto& groups) {
+    all(map.rebalance, map.rebalanced, map.has_adopted);
+    entries(map.hosts);
+    entries(groups);
+    if (format < MapFormat::lineage) return;
+    all(map.lineage.founder, map.lineage.is_complete, map.lineage.ancestors);
+    for (auto& [id, group] : groups) of(group.ancestors);
+    if (format < MapFormat::conditions) return;
+    of(map.cancelled);
+    for (auto& [id, host] : map.hosts) all(host.condition, host.health, host.is_dead, host.is_in_maintenance);
+    for (auto& [id, group] : groups)
+      all(group.bytes, group.held_from, group.released_at, group.is_shrinking, group.decliners);
+    if (format < MapFormat::branches) return;
+    for (auto& [id, group] : groups) of(group.branch);
+    if (format < MapFormat::verdicts) return;
+    for (auto& [id, host] : map.hosts) of(host.is_loading);
+    for (auto& [id, group] : groups) of(group.useless);
+    range_fields(io, map.forgotten);
+    if (format < MapFormat::outages) return;
+    for (auto& [id, host] : map.hosts) of(host.outage_ms);
+    for (auto& [id, group] : groups) entries(group.outages_ms);
+  }
+
+  void all(auto&... values) { (of(values), ...); }
+  void list(auto& values, std::size_t count_max, std::size_t value_bytes_min) {
+    for (auto& value : io.count(values, count_max, value_bytes_min)) of(value);
+  }
+  void entries(auto& values) {
+    if constexpr (std::same_as<Io, codec::Encoder>) {
+      for (const auto& [id, value] : io.count(values, kAnyCount, 1)) all(id, value);
+    } else {
+      for (std::size_t left = io.in.count("a count", kAnyCount, 1); left > 0 && !io.in.failed(); --left)
+        of(values[{io.in.varint("an id")}]);
+    }
+  }
+
+  Io& io;
+};
+
+template <std::size_t kPosition = 0>
+void read_command(codec::Decoder& io, std::size_t kind, Command& command) {
+  if constexpr (kPosition == std::variant_size_v<Command>) {
+    io.in.fail(errc::unknown_kind, "an unknown kind of command");
+  } else {
+    kind == kPosition ? Grammar{io}.of(command.emplace<kPosition>()) : read_command<kPosition + 1>(io, kind, command);
+  }
 }
 
-void fields_of_format(auto& io, MapFormat format, MaybeConst<ClusterMap> auto& map, auto& groups) {
-  first_fields(io, map, groups);
-  if (format >= MapFormat::lineage) lineage_fields(io, map, groups);
-  if (format >= MapFormat::conditions) condition_fields(io, map, groups);
-  if (format >= MapFormat::branches) {
-    for (auto& [id, group] : groups) map_fields(io, group.branch);
-  }
-  if (format >= MapFormat::verdicts) verdict_fields(io, map, groups);
+/// Only a map of the version 4 has outages. So a host that holds its versions writes what its previous release reads.
+MapFormat format_of(const ClusterMap& map) {
+  const bool has_outages =
+      std::ranges::any_of(map.hosts, [](const auto& each) { return each.second.outage_ms != 0; }) ||
+      std::any_of(map.groups.begin(), map.groups.end(),
+                  [](const auto& each) { return !each.second.outages_ms.empty(); });
+  return has_outages ? MapFormat::outages : MapFormat::verdicts;
 }
 
 }  // namespace
@@ -273,7 +175,7 @@ Bytes encode_commands(std::span<const Command> commands) {
   io.out.byte(kCommandsFormat);
   for (const Command& command : io.count(commands, kAnyCount, 1)) {
     io.out.byte(static_cast<std::uint8_t>(command.index()));
-    std::visit([&io](const auto& alternative) { map_fields(io, alternative); }, command);
+    std::visit([&io](const auto& alternative) { Grammar{io}.of(alternative); }, command);
   }
   return Bytes(std::move(bytes));
 }
@@ -292,8 +194,9 @@ Result<std::vector<Command>> decode_commands(const Bytes& bytes) {
 Bytes encode_map(const ClusterMap& map) {
   std::string bytes;
   codec::Encoder io{codec::Writer(bytes)};
-  io.out.byte(std::to_underlying(MapFormat::verdicts));
-  fields_of_format(io, MapFormat::verdicts, map, map.groups);
+  const MapFormat format = format_of(map);
+  io.out.byte(std::to_underlying(format));
+  Grammar{io}.snapshot(format, map, map.groups);
   return Bytes(std::move(bytes));
 }
 
@@ -301,10 +204,10 @@ Result<ClusterMap> decode_map(const Bytes& bytes) {
   codec::Reader in(bytes, kMapLimits, nullptr);
   codec::Decoder io{in};
   const MapFormat format{in.byte("the version")};
-  if (format < MapFormat::first || format > MapFormat::verdicts) return errc::unsupported_version;
+  if (format < MapFormat::first || format > MapFormat::outages) return errc::unsupported_version;
   ClusterMap map;
   std::map<GroupId, GroupEntry> groups;
-  fields_of_format(io, format, map, groups);
+  Grammar{io}.snapshot(format, map, groups);
   in.finish();
   if (in.failed()) return in.error();
   for (auto& [id, group] : groups) map.groups.put(id, std::move(group));

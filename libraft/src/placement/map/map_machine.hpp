@@ -6,6 +6,7 @@
 #include <libraft/export.hpp>
 #include <libraft/state_machine.hpp>
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -25,16 +26,20 @@ class LIBRAFT_EXPORT SharedMap {
   [[nodiscard]] auto read(const Look& look) const {
     return look(*copy());
   }
-  /// One thread at a time may call it. The readers do not wait for `work`.
-  void change(const std::function<void(ClusterMap&)>& work);
+  /// Empties the map, and returns the number of its new writer.
+  [[nodiscard]] std::uint64_t reset();
+  /// Does nothing if a newer writer exists.
+  void publish(std::uint64_t writer, const ClusterMap& map);
 
  private:
   const std::function<void()> on_changed_;
   mutable std::mutex mutex_;
   std::shared_ptr<const ClusterMap> map_ = std::make_shared<const ClusterMap>();  // by mutex_
+  std::uint64_t writer_ = 0;                                                      // by mutex_
 };
 
-/// Returns a state machine that empties `map`, and then keeps it up to date.
+/// Returns a state machine that empties `map`, and then keeps it up to date. Its predecessor may still run, and
+/// take a snapshot, so each has a map of its own.
 [[nodiscard]] LIBRAFT_EXPORT std::unique_ptr<StateMachine> map_machine(std::shared_ptr<SharedMap> map);
 
 }  // namespace libraft::placement

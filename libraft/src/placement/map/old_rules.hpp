@@ -10,8 +10,8 @@
 
 namespace libraft::placement {
 
-/// The formats of a snapshot. Each one adds fields to the one before, and only the last one is written.
-enum class MapFormat : std::uint8_t { first = 1, lineage, conditions, branches, verdicts };
+/// The formats of a snapshot. Each one adds fields to the one before.
+enum class MapFormat : std::uint8_t { first = 1, lineage, conditions, branches, verdicts, outages };
 
 /// The meaning of the commands of an entry with this state machine version.
 struct ReplayRules {

@@ -6,6 +6,7 @@
 
 #include <libraft/types.hpp>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
@@ -94,13 +95,9 @@ class PersistentMap {
   }
 
   friend bool operator==(const PersistentMap& a, const PersistentMap& b) {
-    if (a.size_ != b.size_) return false;
-    Iterator other = b.begin();
-    for (const Item& item : a) {
-      if (item != *other) return false;
-      ++other;
-    }
-    return true;
+    return std::ranges::all_of(a.changes_since(b), [&](GroupId key) {
+      return a.find(key) != nullptr && b.find(key) != nullptr && *a.find(key) == *b.find(key);
+    });
   }
 
  private:
