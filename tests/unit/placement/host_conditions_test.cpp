@@ -1,10 +1,13 @@
 // How the placement deals with the space, the silence and the maintenance of hosts, and with a change of mind.
 #include "placement/operations/operations.hpp"
-#include "placement/planner/host_watch.hpp"
+#include "placement/operations/outlook.hpp"
+#include "placement/planner/outage_watch.hpp"
 #include "planned_cluster.hpp"
 
 #include <array>
 #include <chrono>
+#include <functional>
+#include <optional>
 #include <string>
 
 namespace libraft::placement {
@@ -16,6 +19,7 @@ struct SixHosts : Planned {
     for (std::uint64_t id = 1; id <= 3; ++id) add_host(id);
     create(12);
     for (std::uint64_t id = 4; id <= 6; ++id) add_host(id);
+    elect();
   }
 
   [[nodiscard]] std::ptrdiff_t replicas_on(std::uint64_t host) const {
@@ -48,13 +52,18 @@ struct SixHosts : Planned {
         each.silent_for = each.is_active ? Duration() : each.silent_for + std::chrono::seconds(1);
       }
       std::vector<Command> notes;
-      hosts = watch.look(map, leader, now += std::chrono::seconds(1), notes);
+      hosts = watch->look_at_hosts(map, leader, now += std::chrono::seconds(1), notes);
       for (const Command& note : notes) apply(note);
       settle();
     }
   }
 
-  HostWatch watch{{std::chrono::seconds(1), std::chrono::seconds(20), std::chrono::seconds(10)}};
+  void elect() {
+    watch.emplace(
+        OutageWatch::Delays{std::chrono::milliseconds(250), std::chrono::seconds(2), std::chrono::seconds(10)});
+  }
+
+  std::optional<OutageWatch> watch;
   Status leader;
   TimePoint now;
 };
@@ -88,12 +97,98 @@ TEST_CASE_METHOD(SixHosts,
   }
   SECTION("no quorum") {
     pass(60, {1, 2});
-    leader.term = {2};
+    CHECK(replicas_on(1) == 12);
+    pass(1, {1});
+    CHECK(replicas_on(1) == 0);
+    return;
   }
   pass(9, {1});
   CHECK(replicas_on(1) == 12);
   pass(2, {1});
   CHECK(replicas_on(1) == 0);
+}
+
+TEST_CASE_METHOD(SixHosts, "a host in a crash loop is replaced, although it loads its groups in each life") {
+  for (int life = 0; life < 3; ++life) {
+    CHECK(replicas_on(1) == 12);
+    pass(4, {1});
+    apply(ReportLoading{{1}, true});
+    pass(1, {});
+  }
+  CHECK(replicas_on(1) == 0);
+}
+
+TEST_CASE_METHOD(SixHosts, "a new leader of the placement goes on with the outage of a host") {
+  for (int term = 0; term < 3; ++term) {
+    CHECK(replicas_on(1) == 12);
+    leader.progress.clear();
+    elect();
+    pass(4, {1});
+  }
+  CHECK(replicas_on(1) == 0);
+}
+
+TEST_CASE_METHOD(SixHosts, "a rebalance does not end before a host that is not down has its share") {
+  std::function<void()> cure;
+  SECTION("the host starts its groups") {
+    apply(ReportLoading{{4}, true});
+    cure = [this] { apply(ReportLoading{{4}, false}); };
+  }
+  SECTION("it has not answered a new leader yet") {
+    hosts.up.erase({4});
+    cure = [this] { hosts.up.insert({4}); };
+  }
+  apply(BeginRebalance{});
+  SECTION("it has failed to join each group") {
+    for (std::uint64_t id = 1; id <= 12; ++id) edit({id}, [](GroupEntry& group) { group.useless = {{4}}; });
+    cure = [this] { hosts.may_retry = true; };
+  }
+  settle();
+  CHECK(replicas_on(4) == 0);
+  CHECK(map.rebalance != LogIndex{});
+  cure();
+  settle();
+  CHECK(replicas_on(4) == 6);
+  CHECK(map.rebalance == LogIndex{});
+}
+
+TEST_CASE_METHOD(SixHosts, "a dry run tells as many moves as the operation makes, and refuses as it does") {
+  const bool is_removal = GENERATE(false, true);
+  Operation operation = is_removal ? Operation(Remove{{1}}) : Rebalance{};
+  const std::vector<ReplicaMove> moves = dry_run(operation, map).value();
+  CHECK(moves.size() == (is_removal ? 12 : 18));
+  for (const ReplicaMove& move : moves) {
+    CHECK(map.find(move.group)->members.has(move.from));
+    CHECK(move.to > NodeId{3});
+  }
+  REQUIRE(!begin(operation).failure);
+  settle();
+  CHECK(replicas_on(4) + replicas_on(5) + replicas_on(6) == std::ssize(moves));
+  CHECK(dry_run(Remove{{9}}, map).error().reason == "there is no host 9");
+}
+
+TEST_CASE_METHOD(SixHosts, "a move, a drain and a rebalance tell how many groups are done") {
+  using Work = std::vector<PlacementWork>;
+  using Kind = PlacementWork::Kind;
+  Work work;
+  const auto look = [&] { return work = work_of(map, work); };
+  for (const std::uint64_t id : {1u, 2u}) REQUIRE(!error_of(Move{{id}, {1}, {4}}));
+  CHECK(look() == Work{{Kind::move, {}, 0, 2}});
+  apply(ReportGroup{{1}, {{{2}, ""}, {{3}, ""}, {{4}, ""}}, {}, {7}, {at}, first().revision});
+  CHECK(look() == Work{{Kind::move, {}, 1, 2}});
+  settle();
+  CHECK(look().empty());
+
+  apply(DrainHost{{1}});
+  CHECK(look() == Work{{Kind::drain, {1}, 0, 10}});
+  hosts.up.erase({5});
+  hosts.up.erase({6});
+  apply(JoinHost{{4}, {}, 5});
+  settle();
+  CHECK(look() == Work{{Kind::drain, {1}, 3, 10}});
+  apply(CancelMoves{});
+  apply(BeginRebalance{});
+  CHECK(look() == Work{{Kind::rebalance, {}, 0, 13}});
 }
 
 TEST_CASE_METHOD(SixHosts, "a drain fills no host beyond four fifths, and takes one in maintenance last") {

@@ -276,7 +276,7 @@ TEST_CASE("the commands of the placement keep their encoding") {
   const Bytes bytes = encode_commands({&command, 1});
   CHECK(bytes.view() == std::string_view("\x01\x01\x09\xac\x02\x05\x02\x02\x01\x02\x00", 11));
   for (std::size_t size = 1; size < bytes.size(); ++size) CHECK(!decode_commands(bytes.slice(0, size)));
-  CHECK(decode_map(Bytes("\x06")).error() == errc::unsupported_version);
+  CHECK(decode_map(Bytes("\x07")).error() == errc::unsupported_version);
 }
 
 TEST_CASE("a list of groups has numbers and ranges") {

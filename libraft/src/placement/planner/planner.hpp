@@ -1,5 +1,6 @@
-// The planner chooses the hosts of groups. It runs on the leader of the placement group, outside of the state machine,
-// so that a later release may choose differently.
+// The planner chooses the hosts of groups. Observations go in and commands come out: it has no clock, thread, callback
+// or file. It runs on the leader of the placement group, outside of the state machine, so that a later release may
+// choose differently. docs/internals/planner.md lists its rules.
 #pragma once
 
 #include "placement/map/cluster_map.hpp"
@@ -19,12 +20,10 @@ namespace libraft::placement {
 inline constexpr std::size_t kIncomingMovesMax = 128;
 /// No further move to a host begins while this many bytes are on their way to it.
 inline constexpr std::uint64_t kIncomingBytesMax = 256u << 20;
-/// A replica of unknown size counts as this large, so that as many move as the default of HostBudget::transfers_max.
-inline constexpr std::uint64_t kUnknownReplicaBytes = kIncomingBytesMax / 8;
 /// The voters of the placement group. All other hosts are its learners.
 inline constexpr std::size_t kPlacementVotersMax = 5;
 
-/// A host that has only just fallen silent is neither up nor down.
+/// What the leader observes besides the map. A host that has only just fallen silent is neither up nor down.
 struct Liveness {
   std::set<NodeId> up;
   std::set<NodeId> down;
@@ -34,6 +33,8 @@ struct Liveness {
   std::set<NodeId> unreachable = {};  ///< a crash shows here at once, but so does a single broken link
   std::set<NodeId> strangers = {};    ///< a host of another cluster answers in their place
   bool may_replace = false;           ///< the voters of GroupEntry::useless
+  bool may_retry = false;             ///< a rebalance may return to the hosts that have failed to join a group
+  bool is_dry_run = false;            ///< no limit spreads the moves over several rounds
 };
 
 /// Returns the next commands: for new groups, for drains and dead hosts, for groups with too few voters, and for a

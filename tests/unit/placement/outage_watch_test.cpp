@@ -1,10 +1,11 @@
 // How the leader of a group judges its voters, and what the planner makes of that.
-#include "placement/voter_watch.hpp"
+#include "placement/planner/outage_watch.hpp"
 
 #include "planned_cluster.hpp"
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 namespace libraft::placement {
@@ -19,6 +20,7 @@ struct WatchedVoters : Planned {
     hosts.may_replace = true;
     leader.identity.group = {1};
     leader.identity.node = {1};
+    elect();
   }
 
   /// The leader sees `suspect` and `lost` in this way for some seconds, and all others as available.
@@ -32,14 +34,20 @@ struct WatchedVoters : Planned {
         each.availability = id == suspect || id == lost ? availability : Availability::available;
       }
       std::vector<Command> verdicts;
-      watch.begin_round(map, now += std::chrono::seconds(1));
-      watch.look(map, first(), leader, verdicts);
+      watch->begin_round(map, now += std::chrono::seconds(1));
+      watch->look_at_voters(map, first(), leader, verdicts);
       for (const Command& verdict : verdicts) apply(verdict);
       for (const Command& command : plan(map, hosts, {})) apply(command);
     }
   }
 
-  VoterWatch watch{{std::chrono::seconds(10), std::chrono::seconds(5), std::chrono::seconds(2)}};
+  /// The new host of a move has five seconds.
+  void elect() {
+    watch.emplace(
+        OutageWatch::Delays{std::chrono::milliseconds(100), std::chrono::milliseconds(500), std::chrono::seconds(10)});
+  }
+
+  std::optional<OutageWatch> watch;
   Status leader;
   TimePoint now;
   std::uint64_t lost = 0;
@@ -64,6 +72,34 @@ TEST_CASE_METHOD(WatchedVoters, "a voter that flaps is replaced if it is of no u
     pass(good_seconds, 3, Availability::available);
   }
   CHECK(first().future().has({3}) == (good_seconds == 4));
+}
+
+TEST_CASE_METHOD(WatchedVoters, "neither a new leader of the group nor a restart resets the outage of a voter") {
+  const bool restarts = GENERATE(false, true);
+  for (int turn = 0; turn < 4; ++turn) {
+    CHECK(first().future().has({3}));
+    if (!restarts) elect();
+    pass(restarts ? 3 : 4, 3, Availability::silent);
+    if (!restarts) continue;
+    apply(ReportLoading{{3}, true});
+    pass(2, 3, Availability::silent);
+    apply(ReportLoading{{3}, false});
+  }
+  pass(2, 3, Availability::silent);
+  CHECK_FALSE(first().future().has({3}));
+  settle();
+  CHECK(first().outages_ms.empty());
+}
+
+TEST_CASE_METHOD(WatchedVoters, "the map forgets the outage of a voter that serves again") {
+  pass(7, 3, Availability::silent);
+  CHECK(first().outages_ms == std::map<NodeId, std::uint64_t>{{{3}, 6000}});
+  CHECK(encode_map(map).view().front() == 6);
+  CHECK(decode_map(encode_map(map)).value() == map);
+  elect();
+  pass(7, 3, Availability::available);
+  CHECK(first().outages_ms.empty());
+  CHECK(encode_map(map).view().front() == 5);
 }
 
 TEST_CASE_METHOD(WatchedVoters, "a voter stays while it makes progress, or has an excuse") {
