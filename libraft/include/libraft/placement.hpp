@@ -5,11 +5,15 @@
 #include <libraft/detail/initiation.hpp>
 #include <libraft/export.hpp>
 #include <libraft/file_system.hpp>
+#include <libraft/moves.hpp>
 #include <libraft/result.hpp>
+#include <libraft/status.hpp>
 #include <libraft/types.hpp>
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <system_error>
 #include <tuple>
@@ -74,11 +78,17 @@ struct RecoveryPlan {
   RecoveryOptions options = {};       ///< with which the plan was made
 };
 
-/// Names the replica that Placement::move_replica moves.
-struct ReplicaMove {
-  GroupId group;  ///< the group
-  NodeId from;    ///< a host that has a replica of it
-  NodeId to;      ///< a host that has none
+/// The result of Placement::plan_restore. Both lists are ascending.
+struct RestorePlan {
+  std::vector<GroupId> groups;    ///< those of the file that the restore takes
+  std::vector<GroupId> replaced;  ///< those of them that the cluster has or had. **They lose all later writes.**
+  std::uint64_t bytes = 0;        ///< of their backups
+};
+
+/// How far Placement::restore is. It verifies the whole file, and then writes the groups that it takes.
+struct RestoreProgress {
+  bool is_verifying = true;  ///< false once it writes
+  WorkProgress bytes = {};   ///< of the present one of these two steps
 };
 
 /// A host in a PlacementStatus.
@@ -112,6 +122,8 @@ struct PlacementStatus {
   std::vector<PlacedGroup> groups;  ///< without deleted ones
   bool is_rebalancing = false;      ///< true while a rebalance is under way
   LogId log_last = {};              ///< the end of the log of the placement on this host; zero if it has none
+  std::optional<RestoreProgress> restore = {};  ///< only on the host that runs a restore
+  std::vector<PlacementWork> work = {};         ///< that is under way
 };
 
 /// Decides where the groups of a cluster live. Get it from GroupHost::placement() of any host.
@@ -167,13 +179,21 @@ class LIBRAFT_EXPORT Placement {
   /// In a cluster of fewer than three hosts, each group that has a voter on all of them gets one on the new host too.
   ///
   /// It refuses if another host or a Stranger answers at the address. A new host that runs may have the address of a
-  /// lost one.
+  /// lost one. A known host gets no address at which it is silent while it answers at its present one.
   [[nodiscard]] std::error_code add_host(Peer host, PlacementOptions options = {}, std::string* reason = nullptr);
   /// Moves all replicas off a host, which may be down, and removes it for good. It refuses if too few hosts would
   /// remain, or if the host runs and has set replicas of your groups aside. Save and discard those first.
   [[nodiscard]] std::error_code remove_host(NodeId host, PlacementOptions options = {}, std::string* reason = nullptr);
-  /// Spreads the replicas, and then the leaders, evenly over the hosts that are up.
+  /// Spreads the replicas, and then the leaders, evenly over the hosts that have room and are neither down nor in
+  /// maintenance. It waits for such a host that restarts or is impaired, and repeats the moves that fail.
   [[nodiscard]] std::error_code rebalance(PlacementOptions options = {}, std::string* reason = nullptr);
+  /// Returns the moves that remove_host() would make, with those under way, or refuses as it would. It changes nothing.
+  /// The real call may choose other groups and hosts. `from` or `to` is zero if a group only gains or loses a voter.
+  [[nodiscard]] Result<std::vector<ReplicaMove>> plan_remove_host(NodeId host, PlacementOptions options = {},
+                                                                  std::string* reason = nullptr);
+  /// Does the same for rebalance().
+  [[nodiscard]] Result<std::vector<ReplicaMove>> plan_rebalance(PlacementOptions options = {},
+                                                                std::string* reason = nullptr);
   /// Ends the rebalance and all removals of hosts, and takes the moves under way back. Their calls return
   /// `errc::cancelled`. A move goes on if it changes the number of voters, or leaves a host that is silent or impaired.
   [[nodiscard]] std::error_code cancel_moves(PlacementOptions options = {}, std::string* reason = nullptr);
@@ -194,8 +214,12 @@ class LIBRAFT_EXPORT Placement {
   /// then set aside. The backup of a single group also replaces a group of which no answering host has any data. For a
   /// group with a quorum, see PlacementOptions::replaces_groups.
   ///
-  /// Unlike the other operations, a restore pauses when the call ends. Repeat it on the same host.
+  /// Unlike the other operations, a restore pauses when the call ends. Repeat it on the same host. The timeout begins
+  /// anew with each step, and PlacementStatus::restore shows the progress.
   [[nodiscard]] std::error_code restore(File& backup, PlacementOptions options = {}, std::string* reason = nullptr);
+  /// Verifies the file, and returns what restore() would do, or its refusal. It changes no group.
+  [[nodiscard]] Result<RestorePlan> plan_restore(File& backup, PlacementOptions options = {},
+                                                 std::string* reason = nullptr);
 
   /// Asks all hosts for their replicas, and returns what recover() would do. It changes nothing.
   ///
@@ -236,8 +260,8 @@ class LIBRAFT_EXPORT Placement {
   /// @name Asynchronous forms
   /// Each takes a completion token, as RaftNode::async_submit() does. If the host stops, the open calls end.
   ///
-  /// Handler: `void(std::error_code, std::string reason)`, or `void(std::error_code, RecoveryPlan, std::string reason)`
-  /// where the blocking form returns a plan.
+  /// Handler: `void(std::error_code, std::string reason)`, or `void(std::error_code, T, std::string reason)` where the
+  /// blocking form returns `Result<T>`.
   /// @{
 
   /// See create_groups().
@@ -280,6 +304,18 @@ class LIBRAFT_EXPORT Placement {
   auto async_rebalance(PlacementOptions options, Token&& token = {}) {
     return initiate<std::string>(std::forward<Token>(token), &Placement::begin_rebalance, std::move(options));
   }
+  /// See plan_remove_host().
+  template <class Token = detail::DefaultToken>
+  auto async_plan_remove_host(NodeId host, PlacementOptions options, Token&& token = {}) {
+    return initiate<std::vector<ReplicaMove>, std::string>(
+        std::forward<Token>(token), &Placement::begin_plan_remove_host, host, std::move(options));
+  }
+  /// See plan_rebalance().
+  template <class Token = detail::DefaultToken>
+  auto async_plan_rebalance(PlacementOptions options, Token&& token = {}) {
+    return initiate<std::vector<ReplicaMove>, std::string>(std::forward<Token>(token), &Placement::begin_plan_rebalance,
+                                                           std::move(options));
+  }
   /// See cancel_moves().
   template <class Token = detail::DefaultToken>
   auto async_cancel_moves(PlacementOptions options, Token&& token = {}) {
@@ -301,6 +337,12 @@ class LIBRAFT_EXPORT Placement {
   template <class Token = detail::DefaultToken>
   auto async_restore(File& backup, PlacementOptions options, Token&& token = {}) {
     return initiate<std::string>(std::forward<Token>(token), &Placement::begin_restore, &backup, std::move(options));
+  }
+  /// See plan_restore() and async_restore().
+  template <class Token = detail::DefaultToken>
+  auto async_plan_restore(File& backup, PlacementOptions options, Token&& token = {}) {
+    return initiate<RestorePlan, std::string>(std::forward<Token>(token), &Placement::begin_plan_restore, &backup,
+                                              std::move(options));
   }
   /// See plan_recovery().
   template <class Token = detail::DefaultToken>
@@ -332,6 +374,7 @@ class LIBRAFT_EXPORT Placement {
   friend hosting::HostCluster;
   using Completion = detail::Completion<std::error_code, std::string>;
   using PlanCompletion = detail::Completion<std::error_code, RecoveryPlan, std::string>;
+  using MovesCompletion = detail::Completion<std::error_code, std::vector<ReplicaMove>, std::string>;
 
   explicit Placement(hosting::HostCluster& cluster) : cluster_(cluster) {}
   ~Placement() = default;
@@ -354,10 +397,14 @@ class LIBRAFT_EXPORT Placement {
   void begin_add_host(Peer host, PlacementOptions options, Completion done);
   void begin_remove_host(NodeId host, PlacementOptions options, Completion done);
   void begin_rebalance(PlacementOptions options, Completion done);
+  void begin_plan_remove_host(NodeId host, PlacementOptions options, MovesCompletion done);
+  void begin_plan_rebalance(PlacementOptions options, MovesCompletion done);
   void begin_set_replicas(std::vector<GroupId> groups, std::size_t replicas, PlacementOptions options, Completion done);
   void begin_cancel_moves(PlacementOptions options, Completion done);
   void begin_set_maintenance(NodeId host, bool is_on, PlacementOptions options, Completion done);
   void begin_restore(File* backup, PlacementOptions options, Completion done);
+  void begin_plan_restore(File* backup, PlacementOptions options,
+                          detail::Completion<std::error_code, RestorePlan, std::string> done);
   void begin_plan_recovery(RecoveryOptions options, PlanCompletion done);
   void begin_recover(RecoveryPlan plan, PlacementOptions options, PlanCompletion done);
   void begin_recover_groups(std::vector<GroupId> groups, PlacementOptions options, Completion done);

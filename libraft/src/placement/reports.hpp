@@ -6,11 +6,12 @@
 
 #include <libraft/export.hpp>
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace libraft::placement {
 
@@ -22,31 +23,30 @@ struct Measurement {
 
 /// Each command starts a round on all hosts. So a number is reported only if it has changed much, and only once in
 /// `interval` unless an operation may be waiting for it.
-///
-/// Any thread may call hold(). One round at a time calls the rest.
 class LIBRAFT_EXPORT Reports {
  public:
-  /// See HostSetup::replace_after.
-  Reports(NodeId self, Duration interval, std::optional<Duration> replace_after = {})
-      : self_(self), interval_(interval), replace_after_(replace_after) {}
+  /// The host makes steady progress in loading if a replica has started within `patience`.
+  Reports(NodeId self, Duration interval, Duration patience) : self_(self), interval_(interval), patience_(patience) {}
 
   /// See GroupHost::hold_log.
-  void hold(GroupId group, LogIndex from);
-  /// Adds commands to the steps of a round. `problem` says why those have failed.
-  void add_to(Steps& steps, const ClusterMap& map, const Measurement& measured, const std::string& problem,
-              TimePoint now);
-  /// Reports whether the host makes progress with its start. See Host::loaded().
-  void add_loading(Steps& steps, const ClusterMap& map, std::optional<std::size_t> loaded, TimePoint now);
+  void hold(GroupId group, LogIndex from) { holds_[group] = std::max(from, LogIndex{1}); }
+  /// Adds commands to the steps of a round. Only a sweep has `measured`. See Host::problem().
+  void add_to(Steps& steps, const ClusterMap& map, const std::optional<Measurement>& measured,
+              const std::string& problem, TimePoint now);
+  /// Reports whether the host makes steady progress in loading. See Host::loaded().
+  void add_loading(std::vector<Command>& commands, const ClusterMap& map, std::optional<std::size_t> loaded,
+                   TimePoint now);
 
  private:
   const NodeId self_;
   const Duration interval_;
-  const std::optional<Duration> replace_after_;
+  const Duration patience_;
+  std::uint64_t capacity_bytes_ = 0;  // as of the last sweep
   std::optional<std::size_t> loaded_;
   TimePoint loaded_at_;  // when that number has last changed
+  std::optional<TimePoint> loading_since_ = TimePoint::min();
   TimePoint due_at_ = TimePoint::min();
-  std::mutex mutex_;
-  std::map<GroupId, LogIndex> holds_;  // that the map may lack; by mutex_
+  std::map<GroupId, LogIndex> holds_;  // that the map may lack
 };
 
 }  // namespace libraft::placement

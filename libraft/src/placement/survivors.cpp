@@ -175,6 +175,18 @@ class Chooser {
   Choice choice_;
 };
 
+/// Only a host that has run the same history of the placement proves that the map of the survivor is out of date.
+std::map<GroupId, Incarnation> deletions_in(const Findings& findings, Incarnation placement) {
+  std::map<GroupId, Incarnation> deleted;
+  for (const auto& [host, replicas] : findings.replicas) {
+    if (replicas.empty() || replicas.front().group != GroupId{} || replicas.front().founder != placement) continue;
+    for (const host_rpc::Surveyed& replica : replicas) {
+      if (replica.condition == Condition::deleted) deleted[replica.group] = replica.founder;
+    }
+  }
+  return deleted;
+}
+
 }  // namespace
 
 std::vector<Choice> choose_survivors(const Findings& findings, std::set<GroupId>& healthy) {
@@ -188,8 +200,13 @@ std::vector<Choice> choose_survivors(const Findings& findings, std::set<GroupId>
       if (!entry.is_gone() && entry.state != GroupEntry::State::wanted) groups.try_emplace(group);
     }
   }
+  std::map<std::pair<GroupId, Incarnation>, NodeId> deleted;  // with a host that knows of it
   for (const auto& [host, replicas] : findings.replicas) {
     for (const host_rpc::Surveyed& replica : replicas) {
+      if (replica.condition == Condition::deleted) {
+        deleted.try_emplace({replica.group, replica.founder}, host);
+        continue;
+      }
       const bool counts = replica.group == GroupId{} || (takes_all && findings.map == nullptr);
       if (counts || groups.contains(replica.group)) groups[replica.group].push_back({host, &replica});
     }
@@ -203,7 +220,15 @@ std::vector<Choice> choose_survivors(const Findings& findings, std::set<GroupId>
     }
     Chooser chooser(group, std::move(shown), entry, findings.only_survivor);
     if (chooser.has_quorum()) healthy.insert(group);
-    if (!healthy.contains(group)) choices.push_back(chooser.choose());
+    if (healthy.contains(group)) continue;
+    Choice& choice = choices.emplace_back(chooser.choose());
+    if (group == GroupId{}) choice.deleted = deletions_in(findings, choice.parent);
+    if (const auto knower = deleted.find({group, choice.parent}); knower != deleted.end()) {
+      choice.kind = Choice::Kind::no_data;
+      choice.survivor = {};
+      choice.reason = fmt::format("Host {} knows that it was deleted. If the cluster still lists it, delete it again.",
+                                  knower->second.value);
+    }
   }
   return choices;
 }

@@ -39,6 +39,8 @@ struct Choice {
   Incarnation replaces = {};  ///< the history that the map has
   /// The longest one of its running replicas, or zero. Until three have passed, they may still elect a leader.
   Duration election_timeout{};
+  /// For the placement group: the histories of groups that it has deleted, which its survivor may not know.
+  std::map<GroupId, Incarnation> deleted = {};
 };
 
 /// Returns the groups without a quorum in ascending order, the placement group included. Adds the others to `healthy`,

@@ -107,6 +107,10 @@ void body_fields(auto& io, MaybeConst<Hello> auto& hello) {
   io.boolean(hello.is_removed, hello.is_missed);
 }
 
+void body_fields(auto& io, MaybeConst<Address> auto& told) {
+  io.text(told.address, kHostLimits.address_bytes_max);
+}
+
 void body_fields(auto& io, MaybeConst<Standing> auto& standing) {
   for (auto& founder : io.count(standing.ancestors, kBatchItemsMax, sizeof(Incarnation))) io.fixed(founder.value);
   io.boolean(standing.is_live, standing.is_empty, standing.lists_receiver);
@@ -125,7 +129,7 @@ void body_fields(auto& io, MaybeConst<Survey> auto& survey) {
   for (auto& host : io.count(survey.reachable, kBatchItemsMax, 1)) io.varint(host.value);
   for (auto& replica : io.count(survey.replicas, kBatchItemsMax, sizeof(Incarnation))) {
     io.varint(replica.group.value);
-    io.choice(replica.condition, Surveyed::Condition::forked);
+    io.choice(replica.condition, Surveyed::Condition::deleted);
     io.fixed(replica.founder.value);
     io.varint(replica.last.index.value, replica.last.term.value);
     io.boolean(replica.knows_leader, replica.has_quorum);

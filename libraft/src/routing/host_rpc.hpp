@@ -92,7 +92,8 @@ struct Surveyed {
     starting,    ///< its log is unknown so far
     unreadable,  ///< its log is unknown, because of `problem`
     set_aside,
-    forked,  ///< it is set aside, and may have entries that its group has not committed
+    forked,   ///< it is set aside, and may have entries that its group has not committed
+    deleted,  ///< it is no replica, but says that the user has deleted this history; from cluster version 10 on
   };
 
   GroupId group;
@@ -131,9 +132,14 @@ struct RecoveryResult {
   std::string reason;
 };
 
+/// As a reply to Hello, it is empty, and asks a host for which the map has no address. That host answers by a request.
+struct Address {
+  std::string address;
+};
+
 /// The position of an alternative is its kind on the wire.
 using Body = std::variant<Calls, Answers, Hello, Standing, SurveyWanted, Survey, RecoveryWanted, RecoveryResult, Poll,
-                          PollResult>;
+                          PollResult, Address>;
 
 [[nodiscard]] inline bool is_of_recovery(const Body& body) {
   return std::holds_alternative<SurveyWanted>(body) || std::holds_alternative<Survey>(body) ||

@@ -4,6 +4,8 @@
 
 #include <libraft/storage/posix_file_system.hpp>
 
+#include <asio/bind_cancellation_slot.hpp>
+#include <asio/cancellation_signal.hpp>
 #include <asio/use_future.hpp>
 
 #include <filesystem>
@@ -66,6 +68,46 @@ TEST_CASE_METHOD(HostCluster, "an asynchronous call of the placement ends once: 
   CHECK(outcomes[3].get_future().get() == "the node is not running: the host has stopped");
 }
 
+TEST_CASE_METHOD(HostCluster, "a cancelled call of the placement is dropped, and begins nothing later") {
+  Placement& placement = start(setup_of(1)).placement();  // one of three hosts has no majority
+  asio::cancellation_signal signal;
+  std::promise<std::string> outcome;
+  placement.async_create_groups({{1}}, {}, asio::bind_cancellation_slot(signal.slot(), report_to(outcome)));
+  REQUIRE(comes_true([this] { return !running[1]->summary().placement_voters.empty(); }));
+  signal.emit(asio::cancellation_type::terminal);
+  CHECK(outcome.get_future().get() == std::error_code(asio::error::operation_aborted).message() + ": ");
+
+  for (const std::size_t id : {2u, 3u}) start(setup_of(id));
+  REQUIRE(!placement.create_groups({{2}}));
+  CHECK(placement.status().groups.size() == 1);
+}
+
+TEST_CASE_METHOD(HostCluster, "a dry run of a removal or a rebalance changes nothing") {
+  start_all();
+  Placement& placement = running[1]->placement();
+  CHECK(placement.plan_rebalance().error() == errc::invalid_argument);
+  REQUIRE(!placement.create_groups({{1}}, {.replicas = 2}));
+  const std::vector<NodeId> voters = placement.status().groups.at(0).voters;
+  const NodeId spare{6 - voters[0].value - voters[1].value};
+  CHECK(placement.plan_remove_host(voters[0]).value() == std::vector<ReplicaMove>{{{1}, voters[0], spare}});
+  CHECK(std::get<0>(placement.async_plan_rebalance({}, asio::use_future).get()).empty());
+  CHECK(placement.status().work.empty());
+  CHECK(placement.status().groups.at(0).voters == voters);
+  REQUIRE(!placement.set_replicas({{1}}, 3));
+  CHECK(placement.plan_remove_host({1}).error() == errc::invalid_argument);
+}
+
+TEST_CASE_METHOD(HostCluster, "a host that answers keeps its address, unless it answers at the new one") {
+  start_all();
+  Placement& placement = running[1]->placement();
+  REQUIRE(!placement.create_groups({{1}}));
+  add_peer();
+  std::string reason;
+  CHECK(placement.add_host({{2}, peers[3].address}, {}, &reason) == errc::invalid_argument);
+  CHECK(reason.starts_with("host 2 is a member already, and answers at " + peers[1].address));
+  CHECK(placement.status().hosts.at(1).address == peers[1].address);
+}
+
 TEST_CASE_METHOD(HostCluster, "an asynchronous restore fills a new cluster") {
   GroupHost& first = start(setup_alone());
   REQUIRE(!first.placement().create_groups({{1}}));
@@ -78,6 +120,9 @@ TEST_CASE_METHOD(HostCluster, "an asynchronous restore fills a new cluster") {
   setup.folder = folder / "new";
   setup.cluster = {7};
   GroupHost& second = start(std::move(setup));
+  const RestorePlan plan = second.placement().plan_restore(*file).value();
+  CHECK((plan.groups == std::vector{GroupId{1}} && plan.replaced.empty() && plan.bytes == file->size().value()));
+  CHECK(second.placement().status().groups.empty());
   CHECK(second.placement().async_restore(*file, {}, asio::use_future).get().empty());
   CHECK(routed_count(second, 1) == "2");
 }

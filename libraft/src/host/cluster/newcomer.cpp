@@ -1,5 +1,7 @@
 #include "host/cluster/newcomer.hpp"
 
+#include "base/peer_address.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -18,12 +20,16 @@ constexpr int kRequestsOfTimeout = 16;
 Task<std::vector<Surveyed>> replicas_on(HostCluster& cluster, Peer host, std::vector<GroupId> groups, TimePoint end) {
   const HostCluster::Exchange exchange(cluster, HostCluster::Exchange::From::anybody);
   const host_rpc::Body wanted = host_rpc::SurveyWanted{exchange.id, {}, std::move(groups)};
+  struct Visit {
+    ~Visit() { channel.end_visit(id); }  // also if the call is cancelled
+    routing::Channel& channel;
+    NodeId id;
+  } const visit{cluster.channel(), host.id};
   Answer answer;
   while (!answer && cluster.local().process.now() < end && !cluster.local().is_closed()) {
     cluster.channel().visit(host, wanted);
     answer = co_await exchange.answer.within(cluster.placer().timeout() / kRequestsOfTimeout);
   }
-  cluster.channel().end_visit(host.id);
   const auto* const survey = answer ? std::get_if<host_rpc::Survey>(&*answer) : nullptr;
   std::vector<Surveyed> replicas = survey != nullptr ? survey->replicas : std::vector<Surveyed>();
   std::erase_if(replicas, [](const Surveyed& each) {
@@ -68,6 +74,22 @@ Task<Expected<>> refuse_stranger(HostCluster& cluster, Peer host, TimePoint dead
                   "aside and join this one, restart it with the `members` of this cluster, run `raftctl give-way {0} "
                   "--to {2:016x}` with it as the endpoint, and add it again",
                   host.id.value, host.address, own.value));
+}
+
+Task<Expected<>> refuse_if_elsewhere(HostCluster& cluster, Peer host, TimePoint deadline) {
+  const std::shared_ptr<const placement::ClusterMap> map = cluster.placer().map().copy();
+  const placement::HostEntry* const known = map->find(host.id);
+  if (known == nullptr || base::is_same_place(known->address, host.address) || !cluster.channel().hosts()[host.id])
+    co_return {};
+  HostCluster::Exchange exchange(cluster);
+  exchange.send(host.id, host_rpc::SurveyWanted{exchange.id, {}, {kPlacementGroup}});
+  const Duration left = time_left(deadline, cluster.local().process.now());
+  const Answer answer = co_await exchange.answer.within(std::min(left / 2, cluster.placer().timeout()));
+  if (!answer) co_return {};
+  co_return failed(errc::invalid_argument,
+                   fmt::format("host {} is a member already, and answers at {}, but not at {}. To move it, start it "
+                               "there first",
+                               host.id.value, known->address, host.address));
 }
 
 }  // namespace libraft::hosting

@@ -77,6 +77,12 @@ class Recovery {
     // This host joins the new placement when that greets it.
     const placement::Operation refresh = placement::Refresh();
     done = co_await cluster_.run(refresh, left());
+    placement::Delete again;
+    const std::shared_ptr<const placement::ClusterMap> map = cluster_.placer().map().copy();
+    for (const auto& [group, founder] : choice.deleted) {
+      if (map->find(group) != nullptr && map->find(group)->founder == founder) again.groups.push_back(group);
+    }
+    if (done && !again.groups.empty()) done = co_await cluster_.run(std::move(again), left());
     if (done) done = co_await look_again();
     if (done && !found_.choices.empty() && found_.choices.front().group == kPlacementGroup)
       done = failed(errc::cancelled, "the placement group has lost its quorum again. Make a new plan");
@@ -223,7 +229,7 @@ Task<Expected<>> discard_unless_last(HostCluster& cluster, std::string id) {
                                    id, name_of(lacking != found.choices.end() ? lacking->group : group), why));
     }
   }
-  co_return co_await local.discard(std::move(id), LocalGroups::Discard::unless_needed);
+  co_return co_await cluster.removals().discard(std::move(id), Removals::Discard::unless_needed);
 }
 
 }  // namespace libraft::hosting

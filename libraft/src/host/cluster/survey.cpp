@@ -2,6 +2,7 @@
 
 #include "base/descent.hpp"
 #include "host/data/folders.hpp"
+#include "placement/survey.hpp"
 
 #include <fmt/format.h>
 
@@ -82,7 +83,7 @@ class Room {
 
 void show_group(HostCluster& cluster, GroupId group, bool has_quorum, const Room& room,
                 std::vector<Surveyed>& replicas) {
-  const LocalGroups& local = cluster.local();
+  LocalGroups& local = cluster.local();
   // In this order, a replica that is being set aside appears at least once.
   std::optional<Surveyed> running = show_node(cluster, group);
   const bool is_stored = !local.store.replicas_of(group).empty();
@@ -103,9 +104,8 @@ void show_group(HostCluster& cluster, GroupId group, bool has_quorum, const Room
 
 Task<Expected<>> recover_placement(HostCluster& cluster, host_rpc::RecoveryWanted::Group wanted) {
   const Duration timeout = kRecoveryTimeouts * cluster.placer().timeout();
-  const task::Future<Expected<>> opened;
-  cluster.placer().recover(wanted.founder, timeout, [opened](Expected<> end) { opened.set(std::move(end)); });
-  Expected<> done = co_await opened.get();
+  const placement::LifeStep step{placement::LifeStep::Kind::recover, wanted.founder};
+  Expected<> done = co_await cluster.placer().call(step, timeout);
   const placement::Operation note = placement::NoteRecovery{wanted.founder, wanted.parent};
   if (!done) co_return done;
   co_return co_await cluster.run(note, timeout);
@@ -124,7 +124,7 @@ Task<Expected<>> recover_one(HostCluster& cluster, host_rpc::RecoveryWanted::Gro
   if (cluster.placer().is_in_use())
     co_return failed(errc::cancelled, "the hosts have a placement by now. Make a new plan");
   placement::Branch unused;
-  if (auto done = co_await cluster.local().recover(wanted.group, wanted.founder, unused); !done) co_return done;
+  if (auto done = co_await cluster.removals().recover(wanted.group, wanted.founder, unused); !done) co_return done;
   const task::Future<std::error_code> led;
   const Duration timeout = kRecoveryTimeouts * cluster.placer().timeout();
   if (cluster.nodes().visit(wanted.group,
@@ -143,6 +143,11 @@ Task<Answer> survey(HostCluster& cluster, host_rpc::SurveyWanted wanted) {
   for (const auto& [host, is_reachable] : cluster.channel().hosts()) {
     if (is_reachable) answer.reachable.push_back(host);
   }
+  std::map<GroupId, Incarnation> deleted;
+  if (cluster.placer().status_of(kPlacementGroup).value_or(Status()).versions.cluster > kOldestClusterVersion) {
+    deleted = placement::deleted_histories(*cluster.placer().map().copy(),
+                                           [&local](GroupId group) { return local.records.is_deleted(group); });
+  }
   std::set<GroupId> all(wanted.groups.begin(), wanted.groups.end());
   if (all.empty()) {
     for (const GroupId group : local.table->groups()) all.insert(group);
@@ -150,6 +155,7 @@ Task<Answer> survey(HostCluster& cluster, host_rpc::SurveyWanted wanted) {
     for (const SetAside::Item& item : local.records.set_aside().items()) all.insert(item.record.group);
   }
   all.insert(kPlacementGroup);
+  for (const auto& [group, founder] : deleted) all.insert(group);  // they belong to the survey of the placement
   std::vector<GroupId> groups(all.lower_bound(wanted.first), all.end());
   if (groups.size() > kSurveyedGroupsMax) answer.next = groups[kSurveyedGroupsMax];
   groups.resize(std::min(groups.size(), kSurveyedGroupsMax));
@@ -171,7 +177,11 @@ Task<Answer> survey(HostCluster& cluster, host_rpc::SurveyWanted wanted) {
     errors.push_back(error);
   }
   const Room room(local);
-  for (std::size_t i = 0; i < groups.size(); ++i) show_group(cluster, groups[i], !errors[i], room, answer.replicas);
+  for (std::size_t i = 0; i < groups.size(); ++i) {
+    show_group(cluster, groups[i], !errors[i], room, answer.replicas);
+    if (deleted.contains(groups[i]))
+      answer.replicas.push_back({groups[i], Surveyed::Condition::deleted, deleted.at(groups[i])});
+  }
   co_return host_rpc::Body(std::move(answer));
 }
 

@@ -11,6 +11,7 @@
 #include "host/threads/threaded_process.hpp"
 #include "host/threads/worker_runtime.hpp"
 #include "node/event_sink.hpp"
+#include "task/race.hpp"
 #include "transport/tcp/address.hpp"
 
 #include <algorithm>
@@ -41,10 +42,6 @@ Expected<> check_host(const Peer& host) {
 
 // The tasks. Each does nothing until it is awaited.
 
-Task<Expected<>> operation_task(HostCluster& cluster, placement::Operation operation, Duration timeout) {
-  co_return co_await cluster.run(std::move(operation), timeout);
-}
-
 Task<Expected<>> creation_task(HostCluster& cluster, std::vector<GroupId> groups, PlacementOptions options) {
   if (const Expected<> checked = tidy_groups(groups); !checked) co_return std::unexpected(checked.error());
   co_return co_await cluster.create(std::move(groups), std::move(options));
@@ -70,6 +67,11 @@ Task<Expected<>> restore_task(HostCluster& cluster, File& backup, PlacementOptio
   co_return co_await hosting::restore_groups(cluster, backup, std::move(options));
 }
 
+Task<Expected<RestorePlan>> restore_planning_task(HostCluster& cluster, File& backup, PlacementOptions options) {
+  if (const Expected<> checked = tidy_groups(options.groups); !checked) co_return std::unexpected(checked.error());
+  co_return co_await hosting::plan_restore(cluster, backup, std::move(options));
+}
+
 Task<Expected<RecoveryPlan>> planning_task(HostCluster& cluster, RecoveryOptions options) {
   if (const Expected<> checked = tidy_groups(options.groups); !checked) co_return std::unexpected(checked.error());
   co_return co_await hosting::plan_recovery(cluster, std::move(options), NodeId());
@@ -87,9 +89,19 @@ Task<Expected<>> own_recovery_task(HostCluster& cluster, std::vector<GroupId> gr
 
 Task<Expected<>> giving_way_task(HostCluster& cluster, Incarnation other, Duration timeout) {
   if (other == Incarnation{}) co_return failed(errc::invalid_argument, "the id of a placement is never 0");
-  const task::Future<Expected<>> end;
-  cluster.placer().give_way(other, timeout, [end](Expected<> outcome) { end.set(std::move(outcome)); });
-  co_return co_await end.get();
+  const placement::LifeStep step{placement::LifeStep::Kind::give_way, other};
+  co_return co_await cluster.placer().call(step, timeout);
+}
+
+Task<Expected<std::vector<ReplicaMove>>> dry_run_task(HostCluster& cluster, placement::Operation operation,
+                                                      Duration timeout) {
+  // Any other call would bootstrap it.
+  if (!cluster.placer().is_in_use()) co_return failed(errc::invalid_argument, "this host has no placement yet");
+  const auto* const removal = std::get_if<placement::Remove>(&operation);
+  Task<Expected<>> check = removal != nullptr ? cluster.remove({.host = removal->host, .only_checks = true}, timeout)
+                                              : cluster.run(placement::Refresh(), timeout);
+  if (const Expected<> checked = co_await check; !checked) co_return std::unexpected(checked.error());
+  co_return placement::dry_run(std::move(operation), *cluster.placer().map().copy());
 }
 
 // The two ways to run them.
@@ -99,7 +111,8 @@ std::error_code block_on(Task<Expected<>> task, std::string* reason) {
   return hand_out(hosting::wait_for(std::move(task)), reason);
 }
 
-Result<RecoveryPlan> block_on(Task<Expected<RecoveryPlan>> task, std::string* reason) {
+template <class Plan>
+Result<Plan> block_on(Task<Expected<Plan>> task, std::string* reason) {
   if (hosting::WorkerRuntime::is_any_needed_here()) return hand_out(hosting::deadlock_failure(), reason);
   return hosting::result_of(hosting::wait_for(std::move(task)), reason);
 }
@@ -108,12 +121,14 @@ void complete(detail::Completion<std::error_code, std::string>& done, Expected<>
   outcome ? done({}, {}) : done(outcome.error().error, std::move(outcome.error().reason));
 }
 
-void complete(detail::Completion<std::error_code, RecoveryPlan, std::string>& done, Expected<RecoveryPlan> plan) {
+template <class Plan>
+void complete(detail::Completion<std::error_code, Plan, std::string>& done, Expected<Plan> plan) {
   plan ? done({}, *std::move(plan), {}) : done(plan.error().error, {}, std::move(plan.error().reason));
 }
 
+/// The task goes on if its call is cancelled.
 template <class T, class Done>
-void spawn_call(task::TaskGroup& tasks, Task<T> task, Done done) {
+void spawn_whole(task::TaskGroup& tasks, Task<T> task, Done done) {
   const auto shared = std::make_shared<Done>(std::move(done));
   const auto end = [shared](T result) { complete(*shared, std::move(result)); };
   const auto fail = [end] { end(std::unexpected(node::failure_by_exception())); };
@@ -125,6 +140,24 @@ hosting::ThreadedProcess& process_of(HostCluster& cluster) {
   return static_cast<hosting::ThreadedProcess&>(cluster.local().process);
 }
 
+/// A cancellation destroys the task, and so frees all that it holds. The cluster goes on with what it has recorded.
+template <class T, class Done>
+void spawn_call(HostCluster& cluster, Task<T> task, Done done) {
+  struct OpenCall final : detail::CancelState::Listener {
+    void on_cancelled() override { end.set(failed(errc::cancelled)); }
+    const task::Future<T> end;
+    Done waiting;
+  };
+  const auto call = std::make_shared<OpenCall>();
+  call->waiting = std::move(done);
+  call->waiting.tell_cancellation_to(*call);
+  if (call->waiting.is_cancelled()) call->on_cancelled();
+  const auto end = [call](T result) { complete(call->waiting, std::move(result)); };
+  const auto fail = [end] { end(std::unexpected(node::failure_by_exception())); };
+  if (!process_of(cluster).calls().spawn(task::race(std::move(task), call->end), end, fail))
+    end(hosting::stop_failure());
+}
+
 }  // namespace
 
 // NOLINTBEGIN(performance-unnecessary-value-param): the public signatures take the options by value
@@ -132,53 +165,61 @@ std::error_code Placement::create_groups(std::vector<GroupId> groups, PlacementO
   return block_on(creation_task(cluster_, std::move(groups), std::move(options)), reason);
 }
 void Placement::begin_create_groups(std::vector<GroupId> groups, PlacementOptions options, Completion done) {
-  spawn_call(process_of(cluster_).calls(), creation_task(cluster_, std::move(groups), std::move(options)),
-             std::move(done));
+  spawn_call(cluster_, creation_task(cluster_, std::move(groups), std::move(options)), std::move(done));
 }
 
 std::error_code Placement::delete_groups(std::vector<GroupId> groups, PlacementOptions options, std::string* reason) {
   return block_on(deletion_task(cluster_, std::move(groups), options.timeout), reason);
 }
 void Placement::begin_delete_groups(std::vector<GroupId> groups, PlacementOptions options, Completion done) {
-  spawn_call(process_of(cluster_).calls(), deletion_task(cluster_, std::move(groups), options.timeout),
-             std::move(done));
+  spawn_call(cluster_, deletion_task(cluster_, std::move(groups), options.timeout), std::move(done));
 }
 
 std::error_code Placement::move_replica(ReplicaMove move, PlacementOptions options, std::string* reason) {
-  return block_on(
-      operation_task(cluster_, placement::Move{move.group, move.from, move.to, options.only_waits}, options.timeout),
-      reason);
+  return block_on(cluster_.run(placement::Move{move.group, move.from, move.to, options.only_waits}, options.timeout),
+                  reason);
 }
 void Placement::begin_move_replica(ReplicaMove move, PlacementOptions options, Completion done) {
-  spawn_call(
-      process_of(cluster_).calls(),
-      operation_task(cluster_, placement::Move{move.group, move.from, move.to, options.only_waits}, options.timeout),
-      std::move(done));
+  spawn_call(cluster_,
+             cluster_.run(placement::Move{move.group, move.from, move.to, options.only_waits}, options.timeout),
+             std::move(done));
 }
 
 std::error_code Placement::add_host(Peer host, PlacementOptions options, std::string* reason) {
   return block_on(addition_task(cluster_, std::move(host), options.timeout), reason);
 }
 void Placement::begin_add_host(Peer host, PlacementOptions options, Completion done) {
-  spawn_call(process_of(cluster_).calls(), addition_task(cluster_, std::move(host), options.timeout), std::move(done));
+  spawn_call(cluster_, addition_task(cluster_, std::move(host), options.timeout), std::move(done));
 }
 
 std::error_code Placement::remove_host(NodeId host, PlacementOptions options, std::string* reason) {
   return block_on(cluster_.remove({host, options.only_waits}, options.timeout), reason);
 }
 void Placement::begin_remove_host(NodeId host, PlacementOptions options, Completion done) {
-  spawn_call(process_of(cluster_).calls(), cluster_.remove({host, options.only_waits}, options.timeout),
-             std::move(done));
+  spawn_call(cluster_, cluster_.remove({host, options.only_waits}, options.timeout), std::move(done));
 }
 
 std::error_code Placement::rebalance(PlacementOptions options, std::string* reason) {
-  return block_on(operation_task(cluster_, placement::Rebalance{.has_begun = options.only_waits}, options.timeout),
-                  reason);
+  return block_on(cluster_.run(placement::Rebalance{.has_begun = options.only_waits}, options.timeout), reason);
 }
 void Placement::begin_rebalance(PlacementOptions options, Completion done) {
-  spawn_call(process_of(cluster_).calls(),
-             operation_task(cluster_, placement::Rebalance{.has_begun = options.only_waits}, options.timeout),
+  spawn_call(cluster_, cluster_.run(placement::Rebalance{.has_begun = options.only_waits}, options.timeout),
              std::move(done));
+}
+
+Result<std::vector<ReplicaMove>> Placement::plan_remove_host(NodeId host, PlacementOptions options,
+                                                             std::string* reason) {
+  return block_on(dry_run_task(cluster_, placement::Remove{host}, options.timeout), reason);
+}
+void Placement::begin_plan_remove_host(NodeId host, PlacementOptions options, MovesCompletion done) {
+  spawn_call(cluster_, dry_run_task(cluster_, placement::Remove{host}, options.timeout), std::move(done));
+}
+
+Result<std::vector<ReplicaMove>> Placement::plan_rebalance(PlacementOptions options, std::string* reason) {
+  return block_on(dry_run_task(cluster_, placement::Rebalance(), options.timeout), reason);
+}
+void Placement::begin_plan_rebalance(PlacementOptions options, MovesCompletion done) {
+  spawn_call(cluster_, dry_run_task(cluster_, placement::Rebalance(), options.timeout), std::move(done));
 }
 
 std::error_code Placement::set_replicas(std::vector<GroupId> groups, std::size_t replicas, PlacementOptions options,
@@ -187,64 +228,70 @@ std::error_code Placement::set_replicas(std::vector<GroupId> groups, std::size_t
 }
 void Placement::begin_set_replicas(std::vector<GroupId> groups, std::size_t replicas, PlacementOptions options,
                                    Completion done) {
-  spawn_call(process_of(cluster_).calls(),
-             resizing_task(cluster_, {std::move(groups), replicas, options.only_waits}, options.timeout),
+  spawn_call(cluster_, resizing_task(cluster_, {std::move(groups), replicas, options.only_waits}, options.timeout),
              std::move(done));
 }
 
 std::error_code Placement::cancel_moves(PlacementOptions options, std::string* reason) {
-  return block_on(operation_task(cluster_, placement::Cancel{}, options.timeout), reason);
+  return block_on(cluster_.run(placement::Cancel{}, options.timeout), reason);
 }
 void Placement::begin_cancel_moves(PlacementOptions options, Completion done) {
-  spawn_call(process_of(cluster_).calls(), operation_task(cluster_, placement::Cancel{}, options.timeout),
-             std::move(done));
+  spawn_call(cluster_, cluster_.run(placement::Cancel{}, options.timeout), std::move(done));
 }
 
 std::error_code Placement::begin_maintenance(NodeId host, PlacementOptions options, std::string* reason) {
-  return block_on(operation_task(cluster_, placement::SetMaintenance{host, true}, options.timeout), reason);
+  return block_on(cluster_.run(placement::SetMaintenance{host, true}, options.timeout), reason);
 }
 std::error_code Placement::end_maintenance(NodeId host, PlacementOptions options, std::string* reason) {
-  return block_on(operation_task(cluster_, placement::SetMaintenance{host, false}, options.timeout), reason);
+  return block_on(cluster_.run(placement::SetMaintenance{host, false}, options.timeout), reason);
 }
 void Placement::begin_set_maintenance(NodeId host, bool is_on, PlacementOptions options, Completion done) {
-  spawn_call(process_of(cluster_).calls(),
-             operation_task(cluster_, placement::SetMaintenance{host, is_on}, options.timeout), std::move(done));
+  spawn_call(cluster_, cluster_.run(placement::SetMaintenance{host, is_on}, options.timeout), std::move(done));
 }
 
 std::error_code Placement::restore(File& backup, PlacementOptions options, std::string* reason) {
   return block_on(restore_task(cluster_, backup, std::move(options)), reason);
 }
 void Placement::begin_restore(File* backup, PlacementOptions options, Completion done) {
-  spawn_call(process_of(cluster_).restores(), restore_task(cluster_, *backup, std::move(options)), std::move(done));
+  spawn_whole(process_of(cluster_).restores(), restore_task(cluster_, *backup, std::move(options)), std::move(done));
+}
+
+Result<RestorePlan> Placement::plan_restore(File& backup, PlacementOptions options, std::string* reason) {
+  return block_on(restore_planning_task(cluster_, backup, std::move(options)), reason);
+}
+void Placement::begin_plan_restore(File* backup, PlacementOptions options,
+                                   detail::Completion<std::error_code, RestorePlan, std::string> done) {
+  spawn_whole(process_of(cluster_).restores(), restore_planning_task(cluster_, *backup, std::move(options)),
+              std::move(done));
 }
 
 Result<RecoveryPlan> Placement::plan_recovery(RecoveryOptions options, std::string* reason) {
   return block_on(planning_task(cluster_, std::move(options)), reason);
 }
 void Placement::begin_plan_recovery(RecoveryOptions options, PlanCompletion done) {
-  spawn_call(process_of(cluster_).calls(), planning_task(cluster_, std::move(options)), std::move(done));
+  spawn_call(cluster_, planning_task(cluster_, std::move(options)), std::move(done));
 }
 
 Result<RecoveryPlan> Placement::recover(const RecoveryPlan& plan, PlacementOptions options, std::string* reason) {
   return block_on(recovery_task(cluster_, plan, options.timeout), reason);
 }
 void Placement::begin_recover(RecoveryPlan plan, PlacementOptions options, PlanCompletion done) {
-  spawn_call(process_of(cluster_).calls(), recovery_task(cluster_, std::move(plan), options.timeout), std::move(done));
+  spawn_whole(process_of(cluster_).calls(), recovery_task(cluster_, std::move(plan), options.timeout), std::move(done));
 }
 
 std::error_code Placement::recover_groups(std::vector<GroupId> groups, PlacementOptions options, std::string* reason) {
   return block_on(own_recovery_task(cluster_, std::move(groups), options.timeout), reason);
 }
 void Placement::begin_recover_groups(std::vector<GroupId> groups, PlacementOptions options, Completion done) {
-  spawn_call(process_of(cluster_).calls(), own_recovery_task(cluster_, std::move(groups), options.timeout),
-             std::move(done));
+  spawn_whole(process_of(cluster_).calls(), own_recovery_task(cluster_, std::move(groups), options.timeout),
+              std::move(done));
 }
 
 std::error_code Placement::give_way(Incarnation other, PlacementOptions options, std::string* reason) {
   return block_on(giving_way_task(cluster_, other, options.timeout), reason);
 }
 void Placement::begin_give_way(Incarnation other, PlacementOptions options, Completion done) {
-  spawn_call(process_of(cluster_).calls(), giving_way_task(cluster_, other, options.timeout), std::move(done));
+  spawn_call(cluster_, giving_way_task(cluster_, other, options.timeout), std::move(done));
 }
 // NOLINTEND(performance-unnecessary-value-param)
 
@@ -258,6 +305,8 @@ PlacementStatus Placement::status() const {
   const std::shared_ptr<const placement::ClusterMap> map = cluster_.placer().map().copy();
   PlacementStatus status{{}, {}, map->rebalance != LogIndex{}};
   status.log_last = cluster_.placer().status_of(routing::kPlacementGroup).value_or(Status()).log_last;
+  status.work = cluster_.placer().work();
+  status.restore = cluster_.open_restores().progress();
   for (const auto& [id, host] : map->hosts) {
     if (host.state == HostState::removed) continue;
     status.hosts.push_back({id, host.address, host.zone, host.has_joined, host.state == HostState::draining,

@@ -42,6 +42,18 @@ std::string Obstacles::of_hosts(NodeId first) const {
   return trouble_of(first).empty() ? "" : fmt::format(". Host {} {}", first.value, trouble_of(first));
 }
 
+std::string Obstacles::of_rebalance(const std::vector<GroupId>& unsettled) const {
+  if (std::string found = of_groups(unsettled); !found.empty()) return found;
+  for (const auto& [id, group] : map_.groups) {
+    for (const NodeId host : group.useless) {
+      if (group.needs(host)) continue;
+      return fmt::format(". Host {} has failed to join group {}, and gets another attempt. See its log{}", host.value,
+                         id.value, of_hosts(host));
+    }
+  }
+  return of_hosts();
+}
+
 std::string Obstacles::of_leaver(NodeId host) const {
   std::vector<GroupId> groups;
   for (const GroupId id : map_.groups.unsettled()) {

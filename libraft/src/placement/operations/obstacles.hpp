@@ -2,7 +2,7 @@
 #pragma once
 
 #include "placement/map/cluster_map.hpp"
-#include "placement/planner/occupancy.hpp"
+#include "placement/planner/draft.hpp"
 
 #include <set>
 #include <string>
@@ -20,6 +20,8 @@ class Obstacles {
   [[nodiscard]] std::string of_groups(const std::vector<GroupId>& groups) const;
   /// Describes `first`, or else any other host that is in trouble.
   [[nodiscard]] std::string of_hosts(NodeId first = {}) const;
+  /// Describes what keeps a rebalance from beginning a move.
+  [[nodiscard]] std::string of_rebalance(const std::vector<GroupId>& unsettled) const;
   /// Describes a replica that `host` has yet to delete.
   [[nodiscard]] std::string of_leaver(NodeId host) const;
   [[nodiscard]] bool is_missing(NodeId host) const;

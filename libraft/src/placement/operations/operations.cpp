@@ -7,6 +7,7 @@
 #include "placement/group_list.hpp"
 #include "placement/map/room.hpp"
 #include "placement/operations/obstacles.hpp"
+#include "placement/operations/outlook.hpp"
 #include "placement/planner/planner.hpp"
 
 #include <libraft/error.hpp>
@@ -139,8 +140,7 @@ class Advance {
       return refuse("host {} was removed, and an id is never used again. Give the host a new id and an empty folder",
                     id.value);
     }
-    const auto active = std::ranges::count_if(map_.hosts, [&](const auto& each) { return map_.is_active(each.first); });
-    const std::size_t voters = std::min(static_cast<std::size_t>(active) + 1, kPlacementVotersMax);
+    const std::size_t voters = std::min(active_ + 1, kPlacementVotersMax);
     // One host early, because the next call could go to a host that does not know the setup of the first ones.
     if (host == nullptr && core::outgrows(voters + 1, add.first_hosts)) {
       return refuse(
@@ -168,7 +168,7 @@ class Advance {
     const NodeId id = removal.host;
     const HostEntry* const host = map_.find(id);
     if (host == nullptr) return refuse("there is no host {}", id.value);
-    if (host->state == HostEntry::State::removed) return {};
+    if (host->state == HostEntry::State::removed || removal.only_checks) return {};
     std::vector<GroupId> left;
     for (const auto& [group, entry] : map_.groups) {
       if (entry.needs(id)) left.push_back(group);
@@ -213,10 +213,11 @@ class Advance {
     // The number stays the same while the moves follow each other, so only their groups show the progress.
     std::vector<GroupId> named = moving;
     named.resize(std::min(named.size(), kListedMovesMax));
-    Progress progress{moving.empty() ? "planning the next moves" + obstacles_.of_groups(unsettled)
-                                     : fmt::format("moving {}: {}{}{}{}", groups_text(moving.size()),
-                                                   group_list_text(named), named == moving ? "" : " and others",
-                                                   later_moves(), obstacles_.of_groups(moving))};
+    const std::uint64_t later = later_moves(map_);
+    Progress progress{fmt::format(
+        "moving {}: {}{}{}{}", groups_text(moving.size()), group_list_text(named), named == moving ? "" : " and others",
+        later == 0 ? "" : fmt::format(", and then about {} more", later), obstacles_.of_groups(moving))};
+    if (moving.empty()) progress.waits_for = "planning the next moves" + obstacles_.of_rebalance(unsettled);
     if (!rebalance.has_begun) progress.commands.emplace_back(BeginRebalance{});
     return progress;
   }
@@ -410,16 +411,6 @@ class Advance {
                    fmt::format("the new replicas need {} bytes, and the hosts that could take them can "
                                "spare {}. Add hosts or space",
                                needed, spare)};
-  }
-
-  /// Estimates how many moves a rebalance has yet to begin.
-  [[nodiscard]] std::string later_moves() const {
-    std::uint64_t all = 0;
-    for (const auto& [host, use] : map_.groups.uses()) all += use.planned;
-    const std::uint64_t share = all / std::max<std::size_t>(active_, 1) + 1;
-    std::uint64_t surplus = 0;
-    for (const auto& [host, use] : map_.groups.uses()) surplus += use.planned - std::min(use.planned, share);
-    return surplus == 0 ? "" : fmt::format(", and then about {} more", surplus);
   }
 
   /// Returns true if the move under way takes only that replica elsewhere, so that this one can replace it.

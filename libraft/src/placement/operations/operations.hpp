@@ -39,6 +39,7 @@ struct Add {
 struct Remove {
   NodeId host;
   bool has_begun = false;
+  bool only_checks = false;  ///< for a dry run; it ends as Refresh does
 };
 struct Rebalance {
   std::optional<LogIndex> after = {};  ///< ClusterMap::rebalanced at the beginning
