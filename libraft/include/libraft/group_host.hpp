@@ -121,8 +121,8 @@ struct HostSetup {
   std::function<void(GroupId)> delete_state = {};
   /// If a host or a single replica has failed for this much longer than it has served, the Placement gives its groups
   /// new voters on other hosts. Steady progress with the start of its groups pauses that clock, and no restart resets
-  /// it. When the host has been back for as long, a rebalance begins. Choose more than a reboot takes, and the same value
-  /// on all hosts.
+  /// it. When the host has been back for as long, a rebalance begins. Choose more than a reboot takes, and the same
+  /// value on all hosts.
   ///
   /// By default, only Placement::remove_host replaces a host.
   std::optional<Duration> replace_after = {};
