@@ -11,6 +11,7 @@
 #include <libraft/http/http_server.hpp>
 #include <libraft/http/json.hpp>
 #include <libraft/http/node_names.hpp>
+#include <libraft/problem.hpp>
 #include <libraft/storage/json_storage.hpp>
 #include <libraft/storage/memory_storage.hpp>
 #include <libraft/storage/posix_file_system.hpp>
@@ -75,6 +76,7 @@ std::unique_ptr<libraft::Transport> make_my_transport(libraft::NodeId self, cons
 std::string health();
 void use(libraft::LogIndex index);
 void send(std::string text);
+void page_the_operator(libraft::NodeId member, const std::string& cause, std::string_view advice);
 std::error_code refuse(const std::string& why);
 
 // The library.
@@ -93,6 +95,13 @@ void drive(libraft::Core& core, libraft::TimePoint now, const libraft::Event& ev
   libraft::Effects effects;
   core.step(now, event, effects);
   // Write, send and apply what `effects` contains.
+  // end of sample
+}
+
+void report_problems(libraft::RaftNode* node) {
+  // sample: problem.hpp
+  for (const libraft::Problem& problem : libraft::problems_of(node->status(), node->metrics()))
+    page_the_operator(problem.member, problem.cause, libraft::guide_to(problem.kind).advice);
   // end of sample
 }
 
