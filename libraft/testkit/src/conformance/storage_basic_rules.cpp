@@ -20,12 +20,10 @@ void open_tells_nullopt_until_format(StorageTrial& t) {
 }
 
 void format_makes_an_empty_storage(StorageTrial& t) {
-  t.begin();
   t.verify("after format()");
 }
 
 void format_twice_is_refused(StorageTrial& t) {
-  t.begin();
   t.append(1, 3, 1);
   require_error(t.storage->format(sample_identity(), {}), errc::already_formatted, "format() in the same instance");
   t.reopen("after a second format()");
@@ -47,7 +45,6 @@ void before_format_nothing_works(StorageTrial& t) {
 }
 
 void one_instance_at_a_time(StorageTrial& t) {
-  t.begin();
   t.append(1, 2, 1);
   {
     const auto second = t.medium.make();
@@ -65,14 +62,10 @@ void one_instance_at_a_time(StorageTrial& t) {
 }
 
 void destruction_closes(StorageTrial& t) {
-  t.begin();
   t.append(1, 2, 1);
   t.storage.reset();
   t.storage = t.medium.make();
-  const auto seen = open_and_observe(*t.storage);
-  require_success(seen.error(), "open() after an open instance was destroyed");
-  const std::string found = difference(t.model.expected(), *seen);
-  require(found.empty(), found);
+  t.verify_closed("after an open instance was destroyed");
 }
 
 void close_at_any_time(StorageTrial& t) {
@@ -83,17 +76,13 @@ void close_at_any_time(StorageTrial& t) {
   for (int i = 0; i < 2; ++i) {
     t.storage->close();
     t.storage->close();
-    const auto seen = open_and_observe(*t.storage);  // the same instance
-    require_success(seen.error(), "open() after close() of the same instance");
-    const std::string found = difference(t.model.expected(), *seen);
-    require(found.empty(), found);
+    t.verify_closed("after close() of the same instance");
   }
   t.append(3, 3, 1);
   t.verify("after close() and open() of the same instance");
 }
 
 void hard_state_is_kept(StorageTrial& t) {
-  t.begin();
   const std::array<HardState, 5> states{HardState{{1}, std::nullopt}, HardState{{1}, NodeId{UINT64_MAX - 1}},
                                         HardState{{(std::uint64_t{1} << 53) + 1}, NodeId{(std::uint64_t{1} << 53) + 1}},
                                         HardState{{UINT64_MAX - 1}, std::nullopt},
@@ -107,7 +96,6 @@ void hard_state_is_kept(StorageTrial& t) {
 }
 
 void an_empty_batch_changes_nothing(StorageTrial& t) {
-  t.begin();
   t.run(Do(), "writing an empty batch");
   t.append(1, 2, 1);
   t.run(Do(), "writing another empty batch");
@@ -115,7 +103,6 @@ void an_empty_batch_changes_nothing(StorageTrial& t) {
 }
 
 void the_memo_is_kept(StorageTrial& t) {
-  t.begin();
   if (t.storage->write_memo("") == std::errc::not_supported) return;
   std::string largest;
   while (largest.size() < (16u << 10)) largest.push_back(static_cast<char>(largest.size() % 251));
@@ -129,7 +116,6 @@ void the_memo_is_kept(StorageTrial& t) {
 }
 
 void a_cut_is_no_loss(StorageTrial& t) {
-  t.begin();
   for (const std::uint64_t from : {4u, 1u}) {
     t.append(t.model.last().index.value + 1, 6, 1);
     t.run(Do().idle(), "tend()");
@@ -142,25 +128,22 @@ void a_cut_is_no_loss(StorageTrial& t) {
   }
 }
 
-constexpr std::array kBasicRules{
-    StorageRule{"open() returns nullopt until the storage is formatted", open_tells_nullopt_until_format},
-    StorageRule{"format() creates an empty storage with its identity and first configuration",
-                format_makes_an_empty_storage},
-    StorageRule{"format() refuses a formatted storage and does not change it", format_twice_is_refused},
-    StorageRule{"reads and writes fail before format()", before_format_nothing_works},
-    StorageRule{"only one instance can be open at a time", one_instance_at_a_time},
-    StorageRule{"the destructor closes an open storage", destruction_closes},
-    StorageRule{"close() may be called at any time and twice, and open() works afterwards", close_at_any_time},
-    StorageRule{"the newest hard state is stored exactly", hard_state_is_kept},
-    StorageRule{"an empty batch changes nothing", an_empty_batch_changes_nothing},
-    StorageRule{"if the storage supports node metadata, the newest is stored exactly", the_memo_is_kept},
-    StorageRule{"tend() changes nothing, and entries that a batch removes are not reported as lost", a_cut_is_no_loss},
-};
-
 }  // namespace
 
-std::span<const StorageRule> storage_basic_rules() {
-  return kBasicRules;
+std::vector<StorageRule> storage_basic_rules() {
+  return {
+      {"open() returns nullopt until the storage is formatted", open_tells_nullopt_until_format, Start::closed},
+      {"format() creates an empty storage with its identity and first configuration", format_makes_an_empty_storage},
+      {"format() refuses a formatted storage and does not change it", format_twice_is_refused},
+      {"reads and writes fail before format()", before_format_nothing_works, Start::closed},
+      {"only one instance can be open at a time", one_instance_at_a_time},
+      {"the destructor closes an open storage", destruction_closes},
+      {"close() may be called at any time and twice, and open() works afterwards", close_at_any_time, Start::closed},
+      {"the newest hard state is stored exactly", hard_state_is_kept},
+      {"an empty batch changes nothing", an_empty_batch_changes_nothing},
+      {"if the storage supports node metadata, the newest is stored exactly", the_memo_is_kept},
+      {"tend() changes nothing, and entries that a batch removes are not reported as lost", a_cut_is_no_loss},
+  };
 }
 
 }  // namespace libraft::testkit

@@ -1,7 +1,6 @@
 // Rules for begin_write() and begin_write_memo(). A storage that declines them must have done nothing.
 #include <libraft/error.hpp>
 
-#include <array>
 #include <chrono>
 #include <deque>
 #include <mutex>
@@ -90,7 +89,6 @@ class BegunWrites {
 
 void a_begun_write_is_a_write(StorageTrial& t) {
   BegunWrites writes(t);
-  t.begin();
   writes.run(Do().hard_state(1, NodeId{3}), "beginning a vote");
   writes.run(Do().entries(1, 9, 1), "beginning an append");
   writes.run(Do(), "beginning an empty batch");
@@ -104,11 +102,9 @@ void a_begun_write_is_a_write(StorageTrial& t) {
 
 void a_begun_memo_is_a_memo(StorageTrial& t) {
   BegunWrites writes(t);
-  t.begin();
   if (t.storage->write_memo("") == std::errc::not_supported) {
-    if (const auto result = writes.attempt(Do().memo("unsupported"))) {
+    if (const auto result = writes.attempt(Do().memo("unsupported")))
       require_error(*result, std::make_error_code(std::errc::not_supported), "A begun memo, like write_memo(),");
-    }
   } else {
     writes.run(Do().memo(std::string(16u << 10, '\xff')), "beginning the largest memo");
     t.reopen("after a begun memo");
@@ -122,7 +118,6 @@ void a_begun_memo_is_a_memo(StorageTrial& t) {
 void a_begun_write_is_durable(StorageTrial& t) {
   if (!t.medium.cut_power || !t.medium.restore_power) return;
   BegunWrites writes(t);
-  t.begin();
   writes.run(Do().entries(1, 4, 1), "beginning an append");
   t.verify_after_crash(0, "after a begun append");
   writes.run(Do().hard_state(2, NodeId{1}).truncate(3), "beginning a vote and a truncation");
@@ -135,7 +130,6 @@ void a_begun_write_is_durable(StorageTrial& t) {
 void a_begun_write_reports_a_full_medium(StorageTrial& t) {
   if (!t.medium.set_full) return;
   BegunWrites writes(t);
-  t.begin();
   t.append(1, 5, 1);
   const StorageCommand append = Do().entry(sample_entry(6, 1, std::string(300'000, 'b')));
   t.medium.set_full(true);
@@ -148,20 +142,16 @@ void a_begun_write_reports_a_full_medium(StorageTrial& t) {
   writes.require_one_answer_each();
 }
 
-constexpr std::array kBegunWriteRules{
-    StorageRule{"begin_write() declines, or writes the batch and then calls its listener once",
-                a_begun_write_is_a_write},
-    StorageRule{"begin_write_memo() declines, or stores the node metadata and then calls its listener once",
-                a_begun_memo_is_a_memo},
-    StorageRule{"a begun write is durable when its listener is called", a_begun_write_is_durable},
-    StorageRule{"a begun write that returned no_space has no effect and can be retried",
-                a_begun_write_reports_a_full_medium},
-};
-
 }  // namespace
 
-std::span<const StorageRule> storage_begun_write_rules() {
-  return kBegunWriteRules;
+std::vector<StorageRule> storage_begun_write_rules() {
+  return {
+      {"begin_write() declines, or writes the batch and then calls its listener once", a_begun_write_is_a_write},
+      {"begin_write_memo() declines, or stores the node metadata and then calls its listener once",
+       a_begun_memo_is_a_memo},
+      {"a begun write is durable when its listener is called", a_begun_write_is_durable},
+      {"a begun write that returned no_space has no effect and can be retried", a_begun_write_reports_a_full_medium},
+  };
 }
 
 }  // namespace libraft::testkit

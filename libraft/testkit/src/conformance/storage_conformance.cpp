@@ -9,10 +9,11 @@
 namespace libraft::testkit {
 namespace {
 
-void run_rules(std::span<const StorageRule> rules, const StorageFactory& factory, const ConformanceReport& report) {
+void run_rules(const std::vector<StorageRule>& rules, const StorageFactory& factory, const ConformanceReport& report) {
   for (const StorageRule& rule : rules) {
     report_check(rule.name, report, [&] {
       StorageTrial trial(factory());
+      if (rule.start == Start::formatted) trial.begin();
       rule.run(trial);
     });
   }
@@ -105,10 +106,14 @@ void StorageTrial::verify_open(const std::string& when) {
 void StorageTrial::reopen(const std::string& when) {
   storage->close();
   storage = medium.make();
+  verify_closed(when + ", reopened");
+}
+
+void StorageTrial::verify_closed(const std::string& when) {
   const auto seen = open_and_observe(*storage);
-  require_success(seen.error(), when + ": reopening and reading everything");
+  require_success(seen.error(), when + ": opening and reading everything");
   const std::string found = difference(model.expected(), *seen);
-  require(found.empty(), when + ", reopened: " + found);
+  require(found.empty(), when + ": " + found);
 }
 
 void StorageTrial::verify_after_crash(std::uint64_t seed, const std::string& when) {
@@ -116,10 +121,7 @@ void StorageTrial::verify_after_crash(std::uint64_t seed, const std::string& whe
   storage.reset();
   medium.restore_power(seed);
   storage = medium.make();
-  const auto seen = open_and_observe(*storage);
-  require_success(seen.error(), when + ", after a crash: opening and reading everything");
-  const std::string found = difference(model.expected(), *seen);
-  require(found.empty(), when + ", after a crash: " + found);
+  verify_closed(when + ", after a crash");
 }
 
 }  // namespace libraft::testkit

@@ -77,32 +77,13 @@ AllowedStates during(const StorageModel& before, const ProgramStep& step) {
   return AllowedStates(step.command ? before.prefixes(*step.command) : std::vector{before});
 }
 
-/// Copies of the disk after each file call.
-class Moments {
- public:
-  explicit Moments(Running& run) : run_(run) {
-    run_.files.changed = [this] { images_.push_back(run_.disk.image()); };
-  }
-  ~Moments() { run_.files.changed = {}; }
-  Moments(const Moments&) = delete;
-  Moments& operator=(const Moments&) = delete;
-
-  void add() { images_.push_back(run_.disk.image()); }
-  [[nodiscard]] std::vector<DiskImage> take() { return std::exchange(images_, {}); }
-
- private:
-  Running& run_;
-  std::vector<DiskImage> images_;
-};
-
 class CrashStates {
  public:
   CrashStates(const FileStorageFactory& make, const CrashStateBounds& bounds) : make_(make), bounds_(bounds) {}
 
   void run() {
-    if (bounds_.garbled_sector_bytes % kSectorBytesMin != 0) {
+    if (bounds_.garbled_sector_bytes % kSectorBytesMin != 0)
       return findings_.add(CrashProperty::prefix, "CrashStateBounds::garbled_sector_bytes must be a multiple of 512.");
-    }
     FaultFileSystem disk;
     has_memos_ = keeps_memos(*make_(disk));
     for (const ProgramBase& base : program_bases(genesis_)) {
@@ -117,7 +98,15 @@ class CrashStates {
   }
 
   [[nodiscard]] const CrashFindings& findings() const { return findings_; }
-  [[nodiscard]] std::string covered() const;
+  [[nodiscard]] std::string covered() const {
+    return std::to_string(counts_.programs) + " programs, " + std::to_string(counts_.moments) + " moments, " +
+           std::to_string(counts_.states) + " crash states and " + std::to_string(counts_.second_states) +
+           " after a second crash, " + std::to_string(counts_.kills) + " kills, " + std::to_string(counts_.failures) +
+           " failed calls; " + std::to_string(recoveries_.count()) + " different disks; at most " +
+           std::to_string(counts_.pending_most) + " pending changes, with a selection of their subsets at " +
+           std::to_string(counts_.partly) + " moments" +
+           (counts_.garbled == 0 ? "" : "; " + std::to_string(counts_.garbled) + " garbled sectors");
+  }
 
  private:
   /// The disks that were checked for a certain set of allowed states.
@@ -162,16 +151,175 @@ class CrashStates {
     }
   }
 
-  void crash_in_last_step(const Base& base, const StorageModel& after);
-  void crash_at(const DiskImage& image, const Context& context);
-  void kill_at(const DiskImage& image, const AllowedStates& allowed, const std::string& moment);
-  void crash_again(const DiskImage& crashed, const AllowedStates& allowed, const std::string& moment);
+  void crash_in_last_step(const Base& base, const StorageModel& after) {
+    std::vector<DiskImage> moments;  // after each file call, also of the destructor of `run`
+    const std::unique_ptr<Running> run = replayed(base);
+    const ProgramStep& step = program_.back();
+    const AllowedStates within = during(run->model, step);
+    const AllowedStates done({after});
+    run->files.changed = [&] { moments.push_back(run->disk.image()); };
+    const std::error_code error = run->take(step);
+    const std::vector<DiskImage> before_return = std::exchange(moments, {run->disk.image()});
+    run->storage.reset();
+    require_success(error, text_of(base));
 
-  void fail_in_last_step(const Base& base, std::error_code error, CrashProperty property);
-  bool fail_call(const Base& base, std::uint64_t call, std::error_code error, CrashProperty property);
+    const bool is_crashed_again = program_.size() <= bounds_.second_crash_operations_max;
+    const auto crash = [&](const std::vector<DiskImage>& images, const AllowedStates& allowed, const char* when) {
+      Seen seen;
+      for (std::size_t i = 0; i < images.size(); ++i) {
+        const std::string moment =
+            text_of(base) + "; a power failure " + when + " (moment " + std::to_string(i + 1) + ")";
+        crash_at(images[i], {allowed, CrashProperty::prefix, moment, seen, counts_.states, is_crashed_again});
+        kill_at(images[i], allowed, moment);
+      }
+    };
+    crash(before_return, within, "during the last step");
+    crash(moments, done, "after the last step");
+  }
+
+  void crash_at(const DiskImage& image, const Context& context) {
+    FaultFileSystem disk;
+    disk.restore(image);
+    const std::vector<PendingChange> pending = disk.pending();
+    const SectorChanges sectors(pending, bounds_.garbled_sector_bytes);
+    counts_.pending_most = std::max(counts_.pending_most, sectors.changes().size());
+    ++counts_.moments;
+    const auto crash = [&](const std::vector<bool>& kept, const PendingChange* garbled) {
+      disk.restore(image);
+      if (garbled != nullptr) sectors.garble(disk, *garbled);
+      disk.crash_keeping(sectors.spread(kept));
+      if (!context.seen.insert(disk.digest()).second) return;
+      ++context.states;
+      std::optional<DiskImage> crashed;
+      if (context.is_crashed_again) crashed = disk.image();
+      const Where where = [&] {
+        std::string text = context.moment + ", which keeps " + subset_text(sectors.changes(), kept);
+        if (garbled == nullptr) return text;
+        return text + " and garbles the sector at byte " + std::to_string(garbled->offset) + " of " + garbled->path;
+      };
+      recoveries_.judge(disk, context.allowed, context.property, where);
+      if (crashed) crash_again(*crashed, context.allowed, where());
+    };
+    const std::size_t count = sectors.changes().size();
+    const SubsetBounds bounds{bounds_.pending_max, bounds_.drawn};
+    if (!for_each_subset(count, bounds, [&](const std::vector<bool>& kept) { crash(kept, nullptr); })) ++counts_.partly;
+    if (bounds_.garbled_sector_bytes == 0) return;
+    for (const PendingChange& change : sectors.changes()) {
+      if (change.kind != PendingChange::Kind::sector) continue;
+      ++counts_.garbled;
+      for (const bool keeps_rest : {false, true}) crash(std::vector<bool>(count, keeps_rest), &change);
+    }
+  }
+
+  /// Only the process dies. Its unsynced writes can be read, but a later power failure may lose them.
+  void kill_at(const DiskImage& image, const AllowedStates& allowed, const std::string& moment) {
+    FaultFileSystem disk;
+    disk.restore(image);
+    if (disk.pending().empty()) return;  // the same as a power failure
+    ++counts_.kills;
+    const Where where = [&] { return moment + ", which only kills the process"; };
+    recoveries_.judge_kill(disk, allowed, CrashProperty::prefix, where);
+  }
+
+  /// Tests a second crash, during the recovery from the first one and during the next write.
+  void crash_again(const DiskImage& crashed, const AllowedStates& allowed, const std::string& moment) {
+    FaultFileSystem probe;
+    probe.restore(crashed);
+    DiskDigest key = probe.digest();
+    key[0] ^= allowed.digest()[0];
+    if (!crashed_again_.insert(key).second || findings_.has(CrashProperty::crash_again)) return;
+
+    RecordingFiles files(probe);
+    std::vector<DiskImage> images;
+    files.changed = [&] { images.push_back(probe.image()); };
+    auto storage = make_(files);
+    const auto seen = open_and_observe(*storage);
+    const StorageModel* const model = seen ? allowed.find(digest_of(*seen)) : nullptr;
+    if (model == nullptr) return;  // reported for the first crash
+    const std::vector<DiskImage> in_recovery = std::exchange(images, {});
+    const DiskImage recovered = probe.image();
+    const StorageCommand command = another_write(*model);
+    if (perform(*storage, command)) return;  // reported as CrashProperty::usable
+    const std::vector<DiskImage> in_write = std::exchange(images, {});
+    StorageModel after = *model;
+    after.apply(command);
+
+    const auto crash = [&](const std::vector<DiskImage>& at, const AllowedStates& states, const char* when) {
+      const std::string second = moment + ", then a second power failure " + when;
+      Seen places;
+      for (const DiskImage& image : at)
+        crash_at(image, {states, CrashProperty::crash_again, second, places, counts_.second_states, false});
+    };
+    crash(in_recovery, allowed, "during the recovery");
+    crash({recovered}, AllowedStates({*model}), "after the recovery");
+    crash(in_write, AllowedStates(model->prefixes(command)), "during a write after the recovery");
+    crash({probe.image()}, AllowedStates({after}), "after a write after the recovery");
+  }
+
+  void fail_in_last_step(const Base& base, std::error_code error, CrashProperty property) {
+    if (findings_.has(property)) return;
+    try {
+      for (std::uint64_t call = 1; fail_call(base, call, error, property); ++call) ++counts_.failures;
+    } catch (const CheckFailed& failed) {
+      findings_.add(property, text_of(base) + "; with the error \"" + error.message() +
+                                  "\" in one of its file calls: " + failed.detail);
+    }
+  }
+
+  /// Returns false if the last step makes fewer calls.
+  bool fail_call(const Base& base, std::uint64_t call, std::error_code error, CrashProperty property) {
+    const std::unique_ptr<Running> run = replayed(base);
+    const ProgramStep& step = program_.back();
+    const StorageModel before = run->model;
+    const std::uint64_t at = run->disk.calls() + call;
+    run->disk.fail_at(at, error);
+    const std::error_code told = run->take(step);
+    if (run->disk.calls() < at) return false;
+    run->disk.clear_faults();
+
+    const std::string moment = text_of(base) + "; with the error \"" + error.message() + "\" in file call " +
+                               std::to_string(call) + " of the last step";
+    if (told == errc::no_space && error != errc::no_space)
+      findings_.add(property, moment + ": the storage returned no_space.");
+    const bool nothing_stays =
+        told == errc::no_space && step.command && !step.command->snapshot && !step.command->is_format;
+    const AllowedStates allowed = !told           ? AllowedStates({run->model})
+                                  : nothing_stays ? AllowedStates({before})
+                                                  : during(before, step);
+    judge_after_failure(run->disk.image(), allowed, property, moment);
+    if (told == errc::no_space && step.command && !step.command->is_format) retry(*run, before, property, moment);
+    return true;
+  }
+
+  /// Checks the state after a restart and after a crash.
   void judge_after_failure(const DiskImage& left, const AllowedStates& allowed, CrashProperty property,
-                           const std::string& moment);
-  void retry(Running& run, const StorageModel& before, CrashProperty property, const std::string& moment);
+                           const std::string& moment) {
+    Seen seen;
+    crash_at(left, {allowed, property, moment + ", then a power failure", seen, counts_.states, false});
+
+    FaultFileSystem disk;  // without a crash, the data of a failed sync can still be read
+    disk.restore(left);
+    const auto storage = make_(disk);
+    const auto found = open_and_observe(*storage);
+    if (!found) {
+      findings_.add(property, moment + ", then a restart: opening failed: " + found.error().message());
+    } else if (allowed.find(digest_of(*found)) == nullptr) {
+      findings_.add(property, moment + ", then a restart: " + difference(allowed.first().expected(), *found));
+    }
+  }
+
+  void retry(Running& run, const StorageModel& before, CrashProperty property, const std::string& moment) {
+    const ProgramStep& step = program_.back();
+    run.model = before;
+    std::error_code error = perform(*run.storage, *step.command);
+    // The snapshot may have been published before its batch ran out of space.
+    if (error == errc::snapshot_stale) error = run.storage->write(step.command->batch());
+    if (error) return findings_.add(property, moment + ", then a retry: " + error.message());
+    run.model.apply(*step.command);
+    Seen seen;
+    crash_at(run.disk.image(), {AllowedStates({run.model}), property, moment + ", then a retry and a power failure",
+                                seen, counts_.states, false});
+  }
 
   /// Performs all steps except the last one.
   std::unique_ptr<Running> replayed(const Base& base) const {
@@ -197,203 +345,14 @@ class CrashStates {
   Counts counts_;
 };
 
-void CrashStates::crash_in_last_step(const Base& base, const StorageModel& after) {
-  const std::unique_ptr<Running> run = replayed(base);
-  const ProgramStep& step = program_.back();
-  const AllowedStates within = during(run->model, step);
-  const AllowedStates done({after});
-  Moments moments(*run);
-  require_success(run->take(step), text_of(base));
-  const std::vector<DiskImage> before_return = moments.take();
-  moments.add();
-  run->storage.reset();
-  const std::vector<DiskImage> after_return = moments.take();
-
-  const bool is_crashed_again = program_.size() <= bounds_.second_crash_operations_max;
-  const auto crash = [&](const std::vector<DiskImage>& images, const AllowedStates& allowed, const char* when) {
-    Seen seen;
-    for (std::size_t i = 0; i < images.size(); ++i) {
-      const std::string moment =
-          text_of(base) + "; a power failure " + when + " (moment " + std::to_string(i + 1) + ")";
-      crash_at(images[i], {allowed, CrashProperty::prefix, moment, seen, counts_.states, is_crashed_again});
-      kill_at(images[i], allowed, moment);
-    }
-  };
-  crash(before_return, within, "during the last step");
-  crash(after_return, done, "after the last step");
-}
-
-void CrashStates::crash_at(const DiskImage& image, const Context& context) {
-  FaultFileSystem disk;
-  disk.restore(image);
-  const std::vector<PendingChange> pending = disk.pending();
-  const SectorChanges sectors(pending, bounds_.garbled_sector_bytes);
-  counts_.pending_most = std::max(counts_.pending_most, sectors.changes().size());
-  ++counts_.moments;
-  const auto crash = [&](const std::vector<bool>& kept, const PendingChange* garbled) {
-    disk.restore(image);
-    if (garbled != nullptr) sectors.garble(disk, *garbled);
-    disk.crash_keeping(sectors.spread(kept));
-    if (!context.seen.insert(disk.digest()).second) return;
-    ++context.states;
-    std::optional<DiskImage> crashed;
-    if (context.is_crashed_again) crashed = disk.image();
-    const Where where = [&] {
-      std::string text = context.moment + ", which keeps " + subset_text(sectors.changes(), kept);
-      if (garbled == nullptr) return text;
-      return text + " and garbles the sector at byte " + std::to_string(garbled->offset) + " of " + garbled->path;
-    };
-    recoveries_.judge(disk, context.allowed, context.property, where);
-    if (crashed) crash_again(*crashed, context.allowed, where());
-  };
-  const std::size_t count = sectors.changes().size();
-  const SubsetBounds bounds{bounds_.pending_max, bounds_.drawn};
-  if (!for_each_subset(count, bounds, [&](const std::vector<bool>& kept) { crash(kept, nullptr); })) ++counts_.partly;
-  if (bounds_.garbled_sector_bytes == 0) return;
-  for (const PendingChange& change : sectors.changes()) {
-    if (change.kind != PendingChange::Kind::sector) continue;
-    ++counts_.garbled;
-    for (const bool keeps_rest : {false, true}) crash(std::vector<bool>(count, keeps_rest), &change);
-  }
-}
-
-/// Only the process dies. Its unsynced writes can be read, but a later power failure may lose them.
-void CrashStates::kill_at(const DiskImage& image, const AllowedStates& allowed, const std::string& moment) {
-  FaultFileSystem disk;
-  disk.restore(image);
-  if (disk.pending().empty()) return;  // the same as a power failure
-  ++counts_.kills;
-  const Where where = [&] { return moment + ", which only kills the process"; };
-  recoveries_.judge_kill(disk, allowed, CrashProperty::prefix, where);
-}
-
-/// Tests a second crash, during the recovery from the first one and during the next write.
-void CrashStates::crash_again(const DiskImage& crashed, const AllowedStates& allowed, const std::string& moment) {
-  FaultFileSystem probe;
-  probe.restore(crashed);
-  DiskDigest key = probe.digest();
-  key[0] ^= allowed.digest()[0];
-  if (!crashed_again_.insert(key).second || findings_.has(CrashProperty::crash_again)) return;
-
-  RecordingFiles files(probe);
-  std::vector<DiskImage> images;
-  files.changed = [&] { images.push_back(probe.image()); };
-  auto storage = make_(files);
-  const auto seen = open_and_observe(*storage);
-  const StorageModel* const model = seen ? allowed.find(digest_of(*seen)) : nullptr;
-  if (model == nullptr) return;  // reported for the first crash
-  const std::vector<DiskImage> in_recovery = std::exchange(images, {});
-  const DiskImage recovered = probe.image();
-  const StorageCommand command = another_write(*model);
-  if (perform(*storage, command)) return;  // reported as CrashProperty::usable
-  const std::vector<DiskImage> in_write = std::exchange(images, {});
-  StorageModel after = *model;
-  after.apply(command);
-
-  const auto crash = [&](const std::vector<DiskImage>& at, const AllowedStates& states, const char* when) {
-    const std::string second = moment + ", then a second power failure " + when;
-    Seen places;
-    for (const DiskImage& image : at) {
-      crash_at(image, {states, CrashProperty::crash_again, second, places, counts_.second_states, false});
-    }
-  };
-  crash(in_recovery, allowed, "during the recovery");
-  crash({recovered}, AllowedStates({*model}), "after the recovery");
-  crash(in_write, AllowedStates(model->prefixes(command)), "during a write after the recovery");
-  crash({probe.image()}, AllowedStates({after}), "after a write after the recovery");
-}
-
-void CrashStates::fail_in_last_step(const Base& base, std::error_code error, CrashProperty property) {
-  if (findings_.has(property)) return;
-  try {
-    for (std::uint64_t call = 1; fail_call(base, call, error, property); ++call) ++counts_.failures;
-  } catch (const CheckFailed& failed) {
-    findings_.add(property, text_of(base) + "; with the error \"" + error.message() +
-                                "\" in one of its file calls: " + failed.detail);
-  }
-}
-
-/// Returns false if the last step makes fewer calls.
-bool CrashStates::fail_call(const Base& base, std::uint64_t call, std::error_code error, CrashProperty property) {
-  const std::unique_ptr<Running> run = replayed(base);
-  const ProgramStep& step = program_.back();
-  const StorageModel before = run->model;
-  const std::uint64_t at = run->disk.calls() + call;
-  run->disk.fail_at(at, error);
-  const std::error_code told = run->take(step);
-  if (run->disk.calls() < at) return false;
-  run->disk.clear_faults();
-
-  const std::string moment = text_of(base) + "; with the error \"" + error.message() + "\" in file call " +
-                             std::to_string(call) + " of the last step";
-  if (told == errc::no_space && error != errc::no_space)
-    findings_.add(property, moment + ": the storage returned no_space.");
-  const bool nothing_stays =
-      told == errc::no_space && step.command && !step.command->snapshot && !step.command->is_format;
-  const AllowedStates allowed = !told           ? AllowedStates({run->model})
-                                : nothing_stays ? AllowedStates({before})
-                                                : during(before, step);
-  judge_after_failure(run->disk.image(), allowed, property, moment);
-  if (told == errc::no_space && step.command && !step.command->is_format) retry(*run, before, property, moment);
-  return true;
-}
-
-/// Checks the state after a restart and after a crash.
-void CrashStates::judge_after_failure(const DiskImage& left, const AllowedStates& allowed, CrashProperty property,
-                                      const std::string& moment) {
-  Seen seen;
-  crash_at(left, {allowed, property, moment + ", then a power failure", seen, counts_.states, false});
-
-  FaultFileSystem disk;  // without a crash, the data of a failed sync can still be read
-  disk.restore(left);
-  const auto storage = make_(disk);
-  const auto found = open_and_observe(*storage);
-  if (!found) {
-    findings_.add(property, moment + ", then a restart: opening failed: " + found.error().message());
-  } else if (allowed.find(digest_of(*found)) == nullptr) {
-    findings_.add(property, moment + ", then a restart: " + difference(allowed.first().expected(), *found));
-  }
-}
-
-void CrashStates::retry(Running& run, const StorageModel& before, CrashProperty property, const std::string& moment) {
-  const ProgramStep& step = program_.back();
-  run.model = before;
-  std::error_code error = perform(*run.storage, *step.command);
-  // The snapshot may have been published before its batch ran out of space.
-  if (error == errc::snapshot_stale) error = run.storage->write(step.command->batch());
-  if (error) return findings_.add(property, moment + ", then a retry: " + error.message());
-  run.model.apply(*step.command);
-  Seen seen;
-  crash_at(run.disk.image(), {AllowedStates({run.model}), property, moment + ", then a retry and a power failure", seen,
-                              counts_.states, false});
-}
-
-std::string CrashStates::covered() const {
-  return std::to_string(counts_.programs) + " programs, " + std::to_string(counts_.moments) + " moments, " +
-         std::to_string(counts_.states) + " crash states and " + std::to_string(counts_.second_states) +
-         " after a second crash, " + std::to_string(counts_.kills) + " kills, " + std::to_string(counts_.failures) +
-         " failed calls; " + std::to_string(recoveries_.count()) + " different disks; at most " +
-         std::to_string(counts_.pending_most) + " pending changes, with a selection of their subsets at " +
-         std::to_string(counts_.partly) + " moments" +
-         (counts_.garbled == 0 ? "" : "; " + std::to_string(counts_.garbled) + " garbled sectors");
-}
-
-struct NamedProperty {
-  CrashProperty property;
-  const char* name;
-};
-
+/// In the order of CrashProperty.
 constexpr std::array kNames{
-    NamedProperty{CrashProperty::prefix,
-                  "after any power failure, the storage recovers all acknowledged data and a prefix of the rest"},
-    NamedProperty{CrashProperty::twice,
-                  "a second recovery gives the same state and the same bytes, and the state is durable"},
-    NamedProperty{CrashProperty::usable, "the recovered storage accepts a write and keeps it"},
-    NamedProperty{CrashProperty::crash_again,
-                  "a second power failure, during the recovery or the next write, does no further harm"},
-    NamedProperty{CrashProperty::io_error, "an I/O error at any call of a program loses no acknowledged data"},
-    NamedProperty{CrashProperty::no_space,
-                  "on a full disk, a write that returned no_space at any call of a program has no effect"},
+    "after any power failure, the storage recovers all acknowledged data and a prefix of the rest",
+    "a second recovery gives the same state and the same bytes, and the state is durable",
+    "the recovered storage accepts a write and keeps it",
+    "a second power failure, during the recovery or the next write, does no further harm",
+    "an I/O error at any call of a program loses no acknowledged data",
+    "on a full disk, a write that returned no_space at any call of a program has no effect",
 };
 static_assert(kNames.size() == kCrashProperties);
 
@@ -408,11 +367,12 @@ void run_crash_state_conformance(const FileStorageFactory& make, const CrashStat
   } catch (const std::exception& error) {
     thrown = std::string("It threw an exception: ") + error.what();
   }
-  for (const NamedProperty& each : kNames) {
-    ConformanceCheck check{each.name, false, states.findings().of(each.property), {}};
+  for (std::size_t i = 0; i < kNames.size(); ++i) {
+    const auto property = static_cast<CrashProperty>(i);
+    ConformanceCheck check{kNames[i], false, states.findings().of(property), {}};
     if (check.detail.empty()) check.detail = thrown;
     check.passed = check.detail.empty();
-    if (each.property == CrashProperty::prefix) check.covered = states.covered();
+    if (property == CrashProperty::prefix) check.covered = states.covered();
     report(check);
   }
 }

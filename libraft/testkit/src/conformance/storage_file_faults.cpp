@@ -6,7 +6,6 @@
 #include <libraft/testkit/fault_file_system.hpp>
 
 #include <algorithm>
-#include <array>
 #include <memory>
 
 #include "conformance/storage_trial.hpp"
@@ -56,14 +55,12 @@ class FaultRun {
 
   enum class NoSpace { ends, is_retried };
 
-  /// Runs the history until a command fails. Returns true if none failed.
-  bool run_history(Storage& storage, NoSpace no_space = NoSpace::ends) {
+  /// Runs the history until a command fails.
+  void run_history(Storage& storage, NoSpace no_space = NoSpace::ends) {
     states_ = {StorageModel()};
     current_ = "opening";
-    if (const auto found = storage.open(); !found) {
-      error_ = found.error();
-      return false;
-    }
+    error_ = storage.open().error();
+    if (error_) return;
     std::size_t number = 0;
     FaultFileSystem other;
     for (const StorageCommand& command : history(keeps_memos(*make_(other)))) {
@@ -75,11 +72,21 @@ class FaultRun {
         if (!command.snapshot) states_ = {before};  // the batch has no effect
         if (no_space == NoSpace::is_retried) retry(storage, before, command);
       }
-      if (error_) return false;
+      if (error_) return;
       states_ = {states_.back()};
     }
     current_ = "the end";
-    return true;
+  }
+
+  /// Runs the history with a power failure at `call`, and ends the process. Returns false if it makes fewer calls.
+  bool cut_at(std::uint64_t call) {
+    disk.power_off_at(call);
+    const auto storage = make_(disk);
+    run_history(*storage);
+    const bool was_cut = disk.power_is_off();
+    disk.clear_faults();
+    disk.power_off();
+    return was_cut;
   }
 
   enum class Recovered { is_durable, may_be_lost };
@@ -173,14 +180,8 @@ class FaultRun {
 void crash_at_each_call(const FileStorageFactory& make) {
   for (std::uint64_t call = 1; call < kCallsMax; ++call) {
     FaultRun run(make);
-    run.disk.power_off_at(call);
-    auto storage = run.storage();
-    const bool finished = run.run_history(*storage);
-    const bool was_cut = run.disk.power_is_off();
+    const bool was_cut = run.cut_at(call);
     if (!was_cut) require_success(run.error(), "running the history without a fault, at " + run.current());
-    run.disk.clear_faults();
-    run.disk.power_off();
-    storage.reset();
     const DiskImage left = run.disk.image();
     for (std::uint64_t seed = 0; seed < kSeeds; ++seed) {
       const std::string when = "a crash at " + call_text(call) + ", seed " + std::to_string(seed);
@@ -193,20 +194,14 @@ void crash_at_each_call(const FileStorageFactory& make) {
         run.require_recovery_survives_crashes(when);
       }
     }
-    if (finished && !was_cut) return;
+    if (!was_cut) return;
   }
 }
 
 void kill_at_each_call(const FileStorageFactory& make) {
   for (std::uint64_t call = 1; call < kCallsMax; ++call) {
     FaultRun run(make);
-    run.disk.power_off_at(call);
-    auto storage = run.storage();
-    static_cast<void>(run.run_history(*storage));
-    const bool was_cut = run.disk.power_is_off();
-    run.disk.clear_faults();
-    run.disk.power_off();
-    storage.reset();
+    const bool was_cut = run.cut_at(call);
     run.disk.kill();
     run.require_allowed("a kill at " + call_text(call));
     if (!was_cut) return;
@@ -231,7 +226,7 @@ void fail_each_call(const FileStorageFactory& make, std::error_code error, Fault
     FaultRun run(make);
     run.disk.fail_at(call, error);
     auto storage = run.storage();
-    static_cast<void>(run.run_history(*storage, no_space));
+    run.run_history(*storage, no_space);
     const bool has_failed = run.disk.calls() >= call;
     require(error == errc::no_space || run.error() != errc::no_space, fault + " was reported as no_space.");
     storage.reset();
@@ -241,18 +236,6 @@ void fail_each_call(const FileStorageFactory& make, std::error_code error, Fault
   }
 }
 
-void io_error_at_each_call(const FileStorageFactory& make) {
-  fail_each_call(make, errc::io_error, FaultRun::NoSpace::ends);
-}
-
-void no_space_at_each_call(const FileStorageFactory& make) {
-  fail_each_call(make, errc::no_space, FaultRun::NoSpace::ends);
-}
-
-void no_space_and_retry_at_each_call(const FileStorageFactory& make) {
-  fail_each_call(make, errc::no_space, FaultRun::NoSpace::is_retried);
-}
-
 StorageMedium faulty_medium(const FileStorageFactory& make) {
   const auto disk = std::make_shared<FaultFileSystem>();
   StorageMedium medium;
@@ -260,11 +243,8 @@ StorageMedium faulty_medium(const FileStorageFactory& make) {
   medium.cut_power = [disk] { disk->power_off(); };
   medium.restore_power = [disk](std::uint64_t seed) { disk->crash(seed); };
   medium.set_full = [disk](bool full) {
-    if (full) {
-      disk->set_full();
-    } else {
-      disk->set_bytes_max(FaultFileSystem::kUnlimited);
-    }
+    if (full) return disk->set_full();
+    disk->set_bytes_max(FaultFileSystem::kUnlimited);
   };
   return medium;
 }
@@ -273,22 +253,17 @@ StorageMedium faulty_medium(const FileStorageFactory& make) {
 
 void run_file_storage_conformance(const FileStorageFactory& make, const ConformanceReport& report) {
   run_storage_conformance([&] { return faulty_medium(make); }, report);
-  struct Rule {
-    const char* name;
-    void (*run)(const FileStorageFactory&);
-  };
-  constexpr std::array kFaultRules{
-      Rule{"a power failure at any call keeps all acknowledged data and a prefix of the current batch",
-           crash_at_each_call},
-      Rule{"so does a kill at any call, and the state that open() then returns is durable", kill_at_each_call},
-      Rule{"an I/O error at any call is reported, and no acknowledged data is lost", io_error_at_each_call},
-      Rule{"a full disk at any call loses no data, and a write that returned no_space has no effect",
-           no_space_at_each_call},
-      Rule{"a write that returned no_space at any call can be retried", no_space_and_retry_at_each_call},
-  };
-  for (const Rule& rule : kFaultRules) {
-    report_check(rule.name, report, [&] { rule.run(make); });
-  }
+  using enum FaultRun::NoSpace;
+  report_check("a power failure at any call keeps all acknowledged data and a prefix of the current batch", report,
+               [&] { crash_at_each_call(make); });
+  report_check("so does a kill at any call, and the state that open() then returns is durable", report,
+               [&] { kill_at_each_call(make); });
+  report_check("an I/O error at any call is reported, and no acknowledged data is lost", report,
+               [&] { fail_each_call(make, errc::io_error, ends); });
+  report_check("a full disk at any call loses no data, and a write that returned no_space has no effect", report,
+               [&] { fail_each_call(make, errc::no_space, ends); });
+  report_check("a write that returned no_space at any call can be retried", report,
+               [&] { fail_each_call(make, errc::no_space, is_retried); });
 }
 
 }  // namespace libraft::testkit

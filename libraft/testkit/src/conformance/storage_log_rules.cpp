@@ -1,8 +1,6 @@
 // Rules for appending, truncating, compacting and reading entries.
 #include <libraft/error.hpp>
 
-#include <array>
-#include <atomic>
 #include <thread>
 
 #include "conformance/storage_trial.hpp"
@@ -11,13 +9,11 @@ namespace libraft::testkit {
 namespace {
 
 void entries_come_back_as_written(StorageTrial& t) {
-  t.begin();
   t.append(1, 24, 1);
   t.verify("after 24 entries of many kinds of content");
 }
 
 void batches_continue_the_log(StorageTrial& t) {
-  t.begin();
   t.append(1, 1, 1);
   t.append(2, 4, 1);
   t.append(5, 5, 3);
@@ -28,7 +24,6 @@ void batches_continue_the_log(StorageTrial& t) {
 }
 
 void term_runs_name_the_last_entry_of_each_term(StorageTrial& t) {
-  t.begin();
   t.run(Do().entries(1, 1, 2).entries(2, 5, 3).entries(6, 6, 7).entries(7, 9, 8), "appending entries of four terms");
   t.reopen("with four terms");
   t.append(10, 10, 8);
@@ -41,7 +36,6 @@ void term_runs_name_the_last_entry_of_each_term(StorageTrial& t) {
 }
 
 void configurations_follow_the_log(StorageTrial& t) {
-  t.begin();
   t.run(Do().configurations(1, 2, 1).entry(sample_entry(3, 1, "a command")).configurations(4, 5, 1),
         "appending four configurations");
   t.reopen("with four configurations");
@@ -54,7 +48,6 @@ void configurations_follow_the_log(StorageTrial& t) {
 }
 
 void truncation_drops_the_suffix(StorageTrial& t) {
-  t.begin();
   t.append(1, 9, 1);
   t.run(Do().truncate(10), "truncating from one past the end");
   t.verify_open("after truncating nothing");
@@ -71,7 +64,6 @@ void truncation_drops_the_suffix(StorageTrial& t) {
 }
 
 void a_truncation_and_its_replacement_are_one_batch(StorageTrial& t) {
-  t.begin();
   t.append(1, 6, 1);
   t.run(Do().hard_state(2, std::nullopt).truncate(3).entries(3, 4, 2), "replacing four entries by two");
   t.verify("after replacing four entries by two");
@@ -80,7 +72,6 @@ void a_truncation_and_its_replacement_are_one_batch(StorageTrial& t) {
 }
 
 void the_start_moves_within_the_log(StorageTrial& t) {
-  t.begin();
   t.append(1, 5, 1);
   t.append(6, 10, 2);
   t.run(Do().snapshot(8, 2, "state at 8"), "publishing a snapshot at 8");
@@ -97,7 +88,6 @@ void the_start_moves_within_the_log(StorageTrial& t) {
 }
 
 void the_start_moves_to_the_end(StorageTrial& t) {
-  t.begin();
   t.append(1, 5, 1);
   t.run(Do().snapshot(5, 1, "state at 5").start(5, 1), "compacting the whole log");
   t.verify("when the whole log is compacted");
@@ -106,7 +96,6 @@ void the_start_moves_to_the_end(StorageTrial& t) {
 }
 
 void the_start_moves_beyond_the_end(StorageTrial& t) {
-  t.begin();
   t.append(1, 5, 1);
   t.run(Do().snapshot(100, 7, "state at 100"), "publishing a snapshot at 100");
   t.verify("with a snapshot beyond the log");
@@ -117,7 +106,6 @@ void the_start_moves_beyond_the_end(StorageTrial& t) {
 }
 
 void the_parts_of_a_batch_take_effect_in_order(StorageTrial& t) {
-  t.begin();
   t.append(1, 10, 1);
   t.run(Do().snapshot(6, 1, "state at 6"), "publishing a snapshot at 6");
   t.run(Do().hard_state(5, NodeId{3}).truncate(8).start(6, 1).entries(8, 9, 5), "a batch of all four parts");
@@ -128,7 +116,6 @@ void the_parts_of_a_batch_take_effect_in_order(StorageTrial& t) {
 }
 
 void reading_stops_at_its_limit(StorageTrial& t) {
-  t.begin();
   t.run(Do().entry(sample_entry(1, 1, std::string(100, 'a')))
             .entry(sample_entry(2, 1, std::string(200, 'b')))
             .entry(sample_entry(3, 1, std::string(300, 'c'))),
@@ -140,17 +127,9 @@ void reading_stops_at_its_limit(StorageTrial& t) {
     std::uint64_t first, last;
     std::size_t bytes_max, count;
   };
-  const std::array<Case, 11> cases{{{1, 3, 0, 1},
-                                    {1, 3, one, 1},
-                                    {1, 3, two - 1, 1},
-                                    {1, 3, two, 2},
-                                    {1, 3, three - 1, 2},
-                                    {1, 3, three, 3},
-                                    {1, 3, SIZE_MAX, 3},
-                                    {1, 2, SIZE_MAX, 2},
-                                    {2, 2, SIZE_MAX, 1},
-                                    {3, 3, 0, 1},
-                                    {2, 3, 1, 1}}};
+  const std::vector<Case> cases{{1, 3, 0, 1},         {1, 3, one, 1},   {1, 3, two - 1, 1},  {1, 3, two, 2},
+                                {1, 3, three - 1, 2}, {1, 3, three, 3}, {1, 3, SIZE_MAX, 3}, {1, 2, SIZE_MAX, 2},
+                                {2, 2, SIZE_MAX, 1},  {3, 3, 0, 1},     {2, 3, 1, 1}};
   for (const Case& c : cases) {
     const std::string call =
         "read(" + std::to_string(c.first) + ", " + std::to_string(c.last) + ", " + std::to_string(c.bytes_max) + ")";
@@ -158,14 +137,12 @@ void reading_stops_at_its_limit(StorageTrial& t) {
     require_success(entries.error(), call);
     require(entries->size() == c.count, call + " should return " + std::to_string(c.count) + " entries, but returns " +
                                             std::to_string(entries->size()) + ".");
-    for (std::size_t i = 0; i < entries->size(); ++i) {
+    for (std::size_t i = 0; i < entries->size(); ++i)
       require((*entries)[i] == t.model.entries()[c.first - 1 + i], call + " returns an altered entry.");
-    }
   }
 }
 
 void reading_outside_the_log_is_an_error(StorageTrial& t) {
-  t.begin();
   require_error(t.storage->read({1}, {1}, 1).error(), errc::unavailable, "read() from an empty log");
   t.append(1, 5, 1);
   require_error(t.storage->read({6}, {6}, 1).error(), errc::unavailable, "read() just beyond the end");
@@ -180,7 +157,6 @@ void reading_outside_the_log_is_an_error(StorageTrial& t) {
 }
 
 void large_entries_are_kept(StorageTrial& t) {
-  t.begin();
   t.run(Do().entry(sample_entry(1, 1, std::string(1u << 20, '\0'))), "writing 1 MiB of NULs");
   t.run(Do().entry(sample_entry(2, 1, std::string(1u << 20, '\xff')))
             .entry(sample_entry(3, 1, std::string(1u << 20, '"')))
@@ -192,100 +168,61 @@ void large_entries_are_kept(StorageTrial& t) {
 }
 
 void many_batches_are_kept(StorageTrial& t) {
-  t.begin();
   for (std::uint64_t index = 1; index <= 300; ++index) t.append(index, index, 1 + index / 50);
   t.verify("after 300 batches");
 }
 
-/// Reads the entries again and again until `done`. Returns a description of the first problem.
-std::string read_until(const std::atomic<bool>& done, Storage& storage, const std::vector<Entry>& durable) {
-  do {
-    const auto entries = storage.read(durable.front().id.index, durable.back().id.index, SIZE_MAX);
-    if (!entries) return "read() in parallel with write() failed: " + entries.error().message();
-    if (*entries != durable) return "read() in parallel with write() returns altered entries.";
-  } while (!done.load());
-  return {};
-}
-
-/// Stops the reader, even if the storage throws.
-struct EndReader {
-  std::atomic<bool>& done;
-  std::thread& reader;
-
-  ~EndReader() {
-    done.store(true);
-    reader.join();
-  }
-};
-
-void reading_may_run_beside_writing(StorageTrial& t) {
-  t.begin();
-  t.append(1, 10, 1);
-  const std::vector<Entry> durable = t.model.entries();
-  std::atomic<bool> done{false};
+/// Performs `command(index)` for a range of indexes, while a thread reads the `durable` entries again and again.
+void read_beside(StorageTrial& t, const std::vector<Entry>& durable, std::uint64_t first, std::uint64_t last,
+                 StorageCommand (*command)(std::uint64_t)) {
   std::string problem;
-  std::thread reader([&] { problem = read_until(done, *t.storage, durable); });
-  std::error_code error;
   {
-    const EndReader end{done, reader};
-    for (std::uint64_t index = 11; index <= 60 && !error; ++index) {
-      const StorageCommand append = Do().entries(index, index, 1);
-      error = perform(*t.storage, append);
-      t.model.apply(append);
-    }
+    const std::jthread reader([&](const std::stop_token& done) {
+      do {
+        const auto entries = t.storage->read(durable.front().id.index, durable.back().id.index, SIZE_MAX);
+        if (!entries) problem = "read() in parallel with write() failed: " + entries.error().message();
+        if (entries && *entries != durable) problem = "read() in parallel with write() returns altered entries.";
+      } while (problem.empty() && !done.stop_requested());
+    });
+    for (std::uint64_t index = first; index <= last; ++index) t.run(command(index), "write() in parallel with read()");
   }
-  require_success(error, "write() in parallel with read()");
   require(problem.empty(), problem);
   t.verify("after reading beside writing");
 }
 
-void reading_may_run_beside_compaction(StorageTrial& t) {
-  t.begin();
-  t.append(1, 60, 1);
-  t.run(Do().snapshot(50, 1, "state at 50"), "publishing a snapshot at 50");
-  const std::vector<Entry> all = t.model.entries();
-  const std::vector<Entry> durable(all.begin() + 50, all.end());
-  std::atomic<bool> done{false};
-  std::string problem;
-  std::thread reader([&] { problem = read_until(done, *t.storage, durable); });
-  std::error_code error;
-  {
-    const EndReader end{done, reader};
-    for (std::uint64_t index = 1; index <= 50 && !error; ++index) {
-      const StorageCommand compact = Do().start(index, 1);
-      error = perform(*t.storage, compact);
-      t.model.apply(compact);
-    }
-  }
-  require_success(error, "write() with new_start in parallel with read()");
-  require(problem.empty(), problem);
-  t.verify("after reading during compaction");
+void reading_may_run_beside_writing(StorageTrial& t) {
+  t.append(1, 10, 1);
+  read_beside(t, sample_entries(1, 10, 1), 11, 60,
+              [](std::uint64_t i) -> StorageCommand { return Do().entries(i, i, 1); });
 }
 
-constexpr std::array kLogRules{
-    StorageRule{"entries are read back unchanged", entries_come_back_as_written},
-    StorageRule{"each batch continues the log", batches_continue_the_log},
-    StorageRule{"many small batches are stored", many_batches_are_kept},
-    StorageRule{"term_runs has the last entry of each term", term_runs_name_the_last_entry_of_each_term},
-    StorageRule{"open() returns the first members and each configuration in the log", configurations_follow_the_log},
-    StorageRule{"truncate_from removes an entry and all after it", truncation_drops_the_suffix},
-    StorageRule{"one batch can replace entries", a_truncation_and_its_replacement_are_one_batch},
-    StorageRule{"new_start within the log removes the entries up to it", the_start_moves_within_the_log},
-    StorageRule{"new_start at the end empties the log", the_start_moves_to_the_end},
-    StorageRule{"new_start beyond the end empties the log, which continues there", the_start_moves_beyond_the_end},
-    StorageRule{"the parts of a batch take effect in the documented order", the_parts_of_a_batch_take_effect_in_order},
-    StorageRule{"read() respects its limit, but returns at least one entry", reading_stops_at_its_limit},
-    StorageRule{"read() returns compacted before the log and unavailable after it",
-                reading_outside_the_log_is_an_error},
-    StorageRule{"entries of 1 MiB are stored", large_entries_are_kept},
-    StorageRule{"read() may run in parallel with write()", reading_may_run_beside_writing},
-    StorageRule{"read() may run in parallel with a write() that compacts the log", reading_may_run_beside_compaction},
-};
+void reading_may_run_beside_compaction(StorageTrial& t) {
+  t.append(1, 60, 1);
+  t.run(Do().snapshot(50, 1, "state at 50"), "publishing a snapshot at 50");
+  read_beside(t, sample_entries(51, 60, 1), 1, 50, [](std::uint64_t i) -> StorageCommand { return Do().start(i, 1); });
+}
 
 }  // namespace
 
-std::span<const StorageRule> storage_log_rules() {
-  return kLogRules;
+std::vector<StorageRule> storage_log_rules() {
+  return {
+      {"entries are read back unchanged", entries_come_back_as_written},
+      {"each batch continues the log", batches_continue_the_log},
+      {"many small batches are stored", many_batches_are_kept},
+      {"term_runs has the last entry of each term", term_runs_name_the_last_entry_of_each_term},
+      {"open() returns the first members and each configuration in the log", configurations_follow_the_log},
+      {"truncate_from removes an entry and all after it", truncation_drops_the_suffix},
+      {"one batch can replace entries", a_truncation_and_its_replacement_are_one_batch},
+      {"new_start within the log removes the entries up to it", the_start_moves_within_the_log},
+      {"new_start at the end empties the log", the_start_moves_to_the_end},
+      {"new_start beyond the end empties the log, which continues there", the_start_moves_beyond_the_end},
+      {"the parts of a batch take effect in the documented order", the_parts_of_a_batch_take_effect_in_order},
+      {"read() respects its limit, but returns at least one entry", reading_stops_at_its_limit},
+      {"read() returns compacted before the log and unavailable after it", reading_outside_the_log_is_an_error},
+      {"entries of 1 MiB are stored", large_entries_are_kept},
+      {"read() may run in parallel with write()", reading_may_run_beside_writing},
+      {"read() may run in parallel with a write() that compacts the log", reading_may_run_beside_compaction},
+  };
 }
 
 }  // namespace libraft::testkit

@@ -27,7 +27,6 @@ void require_prefix_after(StorageTrial& t, const StorageCommand& command, const 
 }
 
 void a_full_medium_refuses_the_whole_append(StorageTrial& t) {
-  t.begin();
   t.append(1, 5, 1);
   const StorageCommand append = Do().entry(sample_entry(6, 1, "small")).entry(sample_entry(7, 1, big()));
   t.medium.set_full(true);
@@ -41,7 +40,6 @@ void a_full_medium_refuses_the_whole_append(StorageTrial& t) {
 }
 
 void another_batch_may_follow_no_space(StorageTrial& t) {
-  t.begin();
   t.append(1, 5, 1);
   t.medium.set_full(true);
   const StorageCommand append = Do().entry(sample_entry(6, 1, big()));
@@ -52,7 +50,6 @@ void another_batch_may_follow_no_space(StorageTrial& t) {
 }
 
 void no_space_survives_a_restart(StorageTrial& t) {
-  t.begin();
   t.append(1, 5, 1);
   const StorageCommand append = Do().entry(sample_entry(6, 1, "small")).entry(sample_entry(7, 1, big()));
   t.medium.set_full(true);
@@ -65,7 +62,6 @@ void no_space_survives_a_restart(StorageTrial& t) {
 
 /// A storage that cannot undo a batch of several parts must return another error than no_space.
 void a_full_medium_and_a_batch_of_all_parts(StorageTrial& t) {
-  t.begin();
   t.append(1, 5, 1);
   const StorageCommand batch = Do().hard_state(7, NodeId{3}).truncate(4).entry(sample_entry(4, 7, big()));
   t.medium.set_full(true);
@@ -83,7 +79,6 @@ void a_full_medium_and_a_batch_of_all_parts(StorageTrial& t) {
 }
 
 void a_full_medium_keeps_the_older_snapshot(StorageTrial& t) {
-  t.begin();
   t.append(1, 5, 1);
   t.run(Do().snapshot(2, 1, "kept"), "publishing a snapshot at 2");
   t.medium.set_full(true);
@@ -96,7 +91,6 @@ void a_full_medium_keeps_the_older_snapshot(StorageTrial& t) {
 }
 
 void what_was_acknowledged_survives_crashes(StorageTrial& t) {
-  t.begin();
   t.verify_after_crash(0, "after format()");
   const std::array<StorageCommand, 7> commands{
       Do().hard_state(1, NodeId{3}),
@@ -113,29 +107,23 @@ void what_was_acknowledged_survives_crashes(StorageTrial& t) {
   }
 }
 
-constexpr std::array kSpaceRules{
-    StorageRule{"an append that returned no_space has no effect and can be retried",
-                a_full_medium_refuses_the_whole_append},
-    StorageRule{"another batch may follow a batch that returned no_space", another_batch_may_follow_no_space},
-    StorageRule{"a batch that returned no_space is absent after a restart", no_space_survives_a_restart},
-    StorageRule{"on a full medium, a batch of several parts has no effect or fails for good",
-                a_full_medium_and_a_batch_of_all_parts},
-    StorageRule{"a snapshot without enough space leaves the older one in place",
-                a_full_medium_keeps_the_older_snapshot},
-};
-
-constexpr std::array kCrashRules{
-    StorageRule{"acknowledged data survives a crash", what_was_acknowledged_survives_crashes},
-};
-
 }  // namespace
 
-std::span<const StorageRule> storage_space_rules() {
-  return kSpaceRules;
+std::vector<StorageRule> storage_space_rules() {
+  return {
+      {"an append that returned no_space has no effect and can be retried", a_full_medium_refuses_the_whole_append},
+      {"another batch may follow a batch that returned no_space", another_batch_may_follow_no_space},
+      {"a batch that returned no_space is absent after a restart", no_space_survives_a_restart},
+      {"on a full medium, a batch of several parts has no effect or fails for good",
+       a_full_medium_and_a_batch_of_all_parts},
+      {"a snapshot without enough space leaves the older one in place", a_full_medium_keeps_the_older_snapshot},
+  };
 }
 
-std::span<const StorageRule> storage_crash_rules() {
-  return kCrashRules;
+std::vector<StorageRule> storage_crash_rules() {
+  return {
+      {"acknowledged data survives a crash", what_was_acknowledged_survives_crashes},
+  };
 }
 
 }  // namespace libraft::testkit

@@ -8,7 +8,6 @@
 
 #include <algorithm>
 #include <array>
-#include <utility>
 
 #include "base/digest.hpp"
 
@@ -48,14 +47,12 @@ std::string not_this(const std::string& what, const std::string& expected, const
 std::string difference_of_state(const RecoveredState& expected, const RecoveredState& seen) {
   std::string text;
   if (expected.identity != seen.identity) text += "The identity differs. ";
-  if (expected.hard_state != seen.hard_state) {
+  if (expected.hard_state != seen.hard_state)
     text += not_this("The hard state", text_of(expected.hard_state), text_of(seen.hard_state));
-  }
   if (expected.start != seen.start) text += not_this("The start", text_of(expected.start), text_of(seen.start));
   if (expected.last != seen.last) text += not_this("The last entry", text_of(expected.last), text_of(seen.last));
-  if (expected.term_runs != seen.term_runs) {
+  if (expected.term_runs != seen.term_runs)
     text += not_this("The term runs", text_of(expected.term_runs), text_of(seen.term_runs));
-  }
   if (expected.loss != seen.loss) text += "The storage reports a false loss, up to " + text_of(seen.loss.last) + ". ";
   if (expected.memo != seen.memo) text += "The node metadata differs. ";
   if (expected.log_bytes != seen.log_bytes) text += "The size of the log is missing. ";
@@ -67,50 +64,13 @@ std::string difference_of_state(const RecoveredState& expected, const RecoveredS
   if (expected.snapshot != seen.snapshot) {
     text += not_this("The newest snapshot", expected.snapshot ? text_of(expected.snapshot->last) : "none",
                      seen.snapshot ? text_of(seen.snapshot->last) : "none");
-    if (expected.snapshot && seen.snapshot && expected.snapshot->last == seen.snapshot->last) {
+    if (expected.snapshot && seen.snapshot && expected.snapshot->last == seen.snapshot->last)
       text += "(Its metadata differs.) ";
-    }
   }
   return text;
 }
 
 }  // namespace
-
-Do& Do::format(Configuration genesis) {
-  command_.genesis = std::move(genesis);
-  command_.is_format = true;
-  return *this;
-}
-
-Do& Do::idle() {
-  command_.is_idle = true;
-  return *this;
-}
-
-Do& Do::memo(std::string bytes) {
-  command_.memo = std::move(bytes);
-  return *this;
-}
-
-Do& Do::snapshot(std::uint64_t index, std::uint64_t term, std::string bytes) {
-  command_.snapshot = sample_snapshot(index, term, std::move(bytes));
-  return *this;
-}
-
-Do& Do::hard_state(std::uint64_t term, std::optional<NodeId> vote) {
-  command_.hard_state = HardState{{term}, vote};
-  return *this;
-}
-
-Do& Do::truncate(std::uint64_t from) {
-  command_.truncate_from = LogIndex{from};
-  return *this;
-}
-
-Do& Do::start(std::uint64_t index, std::uint64_t term) {
-  command_.new_start = LogId{{index}, {term}};
-  return *this;
-}
 
 Do& Do::entries(std::uint64_t first, std::uint64_t last, std::uint64_t term) {
   for (Entry& entry : sample_entries(first, last, term)) command_.entries.push_back(std::move(entry));
@@ -196,9 +156,8 @@ Result<Observation> open_and_observe(Storage& storage) {
 
 std::string difference(const Observation& expected, const Observation& seen) {
   if (expected == seen) return {};
-  if (!expected.recovered || !seen.recovered) {
+  if (!expected.recovered || !seen.recovered)
     return seen.recovered ? "The storage is formatted, but should not be. " : "The storage is no longer formatted. ";
-  }
   std::string text = difference_of_state(*expected.recovered, *seen.recovered);
   const std::size_t common = std::min(expected.entries.size(), seen.entries.size());
   for (std::size_t i = 0; i < common; ++i) {
@@ -208,10 +167,6 @@ std::string difference(const Observation& expected, const Observation& seen) {
   }
   if (expected.snapshot != seen.snapshot) text += "The bytes of the snapshot differ. ";
   return text.empty() ? "The number of entries differs. " : text;
-}
-
-void StorageModel::apply(const StorageCommand& command) {
-  *this = prefixes(command).back();
 }
 
 std::vector<StorageModel> StorageModel::prefixes(const StorageCommand& command) const {

@@ -36,18 +36,33 @@ struct StorageCommand {
   [[nodiscard]] WriteBatch batch() const { return {hard_state, truncate_from, new_start, entries}; }
 };
 
+Identity sample_identity();
+Entry sample_entry(std::uint64_t index, std::uint64_t term, std::string data);
+/// Returns an entry with a configuration that no other entry has.
+Entry configuration_entry(std::uint64_t index, std::uint64_t term);
+/// Returns entries of one term with difficult contents: empty, NUL bytes, newlines, quotes, invalid UTF-8, no-ops, and
+/// configurations.
+std::vector<Entry> sample_entries(std::uint64_t first, std::uint64_t last, std::uint64_t term);
+SnapshotData sample_snapshot(std::uint64_t index, std::uint64_t term, std::string bytes);
+
 /// Builds a command. The calls have the order in which the parts take effect.
 class Do {
  public:
-  Do& format(Configuration genesis = sample_configuration());
+  Do& format(Configuration genesis = sample_configuration()) {
+    return set(command_.is_format, true).set(command_.genesis, std::move(genesis));
+  }
   /// Calls Storage::tend until the log counts as idle. No other part may follow.
-  Do& idle();
+  Do& idle() { return set(command_.is_idle, true); }
   /// No other part may follow.
-  Do& memo(std::string bytes);
-  Do& snapshot(std::uint64_t index, std::uint64_t term, std::string bytes);
-  Do& hard_state(std::uint64_t term, std::optional<NodeId> vote);
-  Do& truncate(std::uint64_t from);
-  Do& start(std::uint64_t index, std::uint64_t term);
+  Do& memo(std::string bytes) { return set(command_.memo, std::move(bytes)); }
+  Do& snapshot(std::uint64_t index, std::uint64_t term, std::string bytes) {
+    return set(command_.snapshot, sample_snapshot(index, term, std::move(bytes)));
+  }
+  Do& hard_state(std::uint64_t term, std::optional<NodeId> vote) {
+    return set(command_.hard_state, HardState{{term}, vote});
+  }
+  Do& truncate(std::uint64_t from) { return set(command_.truncate_from, LogIndex{from}); }
+  Do& start(std::uint64_t index, std::uint64_t term) { return set(command_.new_start, LogId{{index}, {term}}); }
   /// Adds sample_entries(first, last, term).
   Do& entries(std::uint64_t first, std::uint64_t last, std::uint64_t term);
   Do& entry(Entry entry);
@@ -57,6 +72,12 @@ class Do {
   operator const StorageCommand&() const { return command_; }  // NOLINT(google-explicit-constructor)
 
  private:
+  template <class Part, class Value>
+  Do& set(Part& part, Value value) {
+    part = std::move(value);
+    return *this;
+  }
+
   StorageCommand command_;
 };
 
@@ -90,7 +111,7 @@ class StorageModel {
   explicit StorageModel(Configuration genesis) : genesis_(std::move(genesis)) {}
 
   /// Applies all of `command`.
-  void apply(const StorageCommand& command);
+  void apply(const StorageCommand& command) { *this = prefixes(command).back(); }
   /// Returns the states that a crash during `command` may leave, from the state before it to the state after it.
   [[nodiscard]] std::vector<StorageModel> prefixes(const StorageCommand& command) const;
 
@@ -113,16 +134,5 @@ class StorageModel {
   std::vector<Entry> entries_;
   std::optional<SnapshotData> snapshot_;
 };
-
-// Sample data.
-
-Identity sample_identity();
-Entry sample_entry(std::uint64_t index, std::uint64_t term, std::string data);
-/// Returns an entry with a configuration that no other entry has.
-Entry configuration_entry(std::uint64_t index, std::uint64_t term);
-/// Returns entries of one term with difficult contents: empty, NUL bytes, newlines, quotes, invalid UTF-8, no-ops, and
-/// configurations.
-std::vector<Entry> sample_entries(std::uint64_t first, std::uint64_t last, std::uint64_t term);
-SnapshotData sample_snapshot(std::uint64_t index, std::uint64_t term, std::string bytes);
 
 }  // namespace libraft::testkit

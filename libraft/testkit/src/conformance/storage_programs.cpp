@@ -72,9 +72,8 @@ void add_snapshots(const Ends& at, const StorageModel& model, Steps& steps) {
                                   .hard_state(at.term + 1, std::nullopt)
                                   .truncate(at.start + 1)
                                   .start(beyond, at.term + 1)});
-  if (at.snapshot.index.value > at.start) {
+  if (at.snapshot.index.value > at.start)
     steps.push_back({"new start", Do().start(at.snapshot.index.value, at.snapshot.term.value)});
-  }
   if (at.last <= at.snapshot.index.value) return;
   steps.push_back({"snapshot", Do().snapshot(at.last, at.last_term, "taken")});
   steps.push_back(

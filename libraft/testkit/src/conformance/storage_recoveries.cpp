@@ -163,9 +163,8 @@ void Recoveries::write_more(FaultFileSystem& disk, const StorageModel& model, co
   if (const auto opened = storage->open(); !opened)
     return fail("opening again failed: " + describe(*storage, opened.error()));
   const StorageCommand command = another_write(model);
-  if (const auto error = perform(*storage, command)) {
+  if (const auto error = perform(*storage, command))
     return fail("a write after the recovery failed: " + describe(*storage, error));
-  }
   cut_power(disk, storage);
   storage = make_(disk);
   const auto seen = open_and_observe(*storage);

@@ -24,7 +24,6 @@ std::unique_ptr<SnapshotWriter> begun(StorageTrial& t, const SnapshotData& snaps
 }
 
 void a_published_snapshot_is_the_newest(StorageTrial& t) {
-  t.begin();
   t.append(1, 10, 1);
   require_error(t.storage->newest_snapshot().error(), errc::no_snapshot, "newest_snapshot() without one");
   t.run(Do().snapshot(4, 1, "first state"), "publishing a snapshot at 4");
@@ -36,14 +35,12 @@ void a_published_snapshot_is_the_newest(StorageTrial& t) {
 }
 
 void an_empty_snapshot_is_one(StorageTrial& t) {
-  t.begin();
   t.append(1, 2, 1);
   t.run(Do().snapshot(2, 1, ""), "publishing a snapshot without bytes");
   t.verify("with an empty snapshot");
 }
 
 void a_snapshot_on_an_empty_log(StorageTrial& t) {
-  t.begin();
   t.run(Do().snapshot(1000, 12, "installed").hard_state(12, std::nullopt).start(1000, 12), "installing a snapshot");
   t.verify("with an installed snapshot");
   t.append(1001, 1003, 12);
@@ -51,7 +48,6 @@ void a_snapshot_on_an_empty_log(StorageTrial& t) {
 }
 
 void publish_does_its_batch_too(StorageTrial& t) {
-  t.begin();
   t.append(1, 10, 1);
   t.run(Do().snapshot(6, 1, "at 6").start(6, 1), "publishing and compacting");
   t.verify("after publishing and compacting");
@@ -64,7 +60,6 @@ void publish_does_its_batch_too(StorageTrial& t) {
 }
 
 void configurations_follow_the_snapshot(StorageTrial& t) {
-  t.begin();
   t.run(Do().configurations(1, 6, 1), "appending six configurations");
   t.run(Do().snapshot(3, 1, "at 3"), "publishing a snapshot at 3");
   t.reopen("with three configurations after the snapshot");
@@ -82,7 +77,6 @@ void configurations_follow_the_snapshot(StorageTrial& t) {
 }
 
 void an_unpublished_snapshot_leaves_nothing(StorageTrial& t) {
-  t.begin();
   t.append(1, 5, 1);
   t.run(Do().snapshot(2, 1, "kept"), "publishing a snapshot at 2");
   SnapshotData other = sample_snapshot(4, 1, "given up");
@@ -97,7 +91,6 @@ void an_unpublished_snapshot_leaves_nothing(StorageTrial& t) {
 }
 
 void a_snapshot_open_at_close_leaves_nothing(StorageTrial& t) {
-  t.begin();
   t.append(1, 5, 1);
   const SnapshotData other = sample_snapshot(4, 1, "cut off");
   auto writer = begun(t, other, other.bytes);
@@ -124,7 +117,6 @@ std::unique_ptr<SnapshotWriter> received(StorageTrial& t, const SnapshotData& sn
 }
 
 void an_interrupted_snapshot_can_continue(StorageTrial& t) {
-  t.begin();
   t.append(1, 9, 1);
   const std::string text = long_text();
   const SnapshotData snapshot = sample_snapshot(4, 1, text);
@@ -146,7 +138,6 @@ void an_interrupted_snapshot_can_continue(StorageTrial& t) {
 }
 
 void only_the_same_snapshot_continues(StorageTrial& t) {
-  t.begin();
   t.append(1, 9, 1);
   const SnapshotData first = sample_snapshot(4, 1, "one state of the machine");
   const SnapshotData other = sample_snapshot(4, 1, "another state of the same");
@@ -161,7 +152,6 @@ void only_the_same_snapshot_continues(StorageTrial& t) {
 }
 
 void another_unpublished_snapshot_is_given_up(StorageTrial& t) {
-  t.begin();
   t.append(1, 5, 1);
   const SnapshotData local = sample_snapshot(3, 1, "local");
   const auto writer = begun(t, local, "loc");
@@ -171,7 +161,6 @@ void another_unpublished_snapshot_is_given_up(StorageTrial& t) {
 }
 
 void a_stale_snapshot_is_refused(StorageTrial& t) {
-  t.begin();
   t.append(1, 9, 1);
   t.run(Do().snapshot(5, 1, "at 5"), "publishing a snapshot at 5");
   for (const std::uint64_t index : std::array<std::uint64_t, 2>{5, 4}) {
@@ -187,7 +176,6 @@ void a_stale_snapshot_is_refused(StorageTrial& t) {
 }
 
 void readers_stay_valid(StorageTrial& t) {
-  t.begin();
   t.append(1, 9, 1);
   const std::string text = long_text();
   t.run(Do().snapshot(3, 1, text), "publishing a snapshot at 3");
@@ -211,22 +199,15 @@ void readers_stay_valid(StorageTrial& t) {
 }
 
 void reading_a_snapshot_at_any_offset(StorageTrial& t) {
-  t.begin();
   t.append(1, 3, 1);
   const std::string text = long_text();
   t.run(Do().snapshot(3, 1, text), "publishing a snapshot");
   const auto reader = t.storage->newest_snapshot();
   require_success(reader.error(), "newest_snapshot()");
   const std::size_t size = text.size();
-  const std::array<std::pair<std::size_t, std::size_t>, 9> ranges{{{0, 0},
-                                                                   {0, 1},
-                                                                   {0, size},
-                                                                   {0, size + 10},
-                                                                   {size - 1, 1},
-                                                                   {size - 1, 100},
-                                                                   {size, 10},
-                                                                   {size + 1000, 10},
-                                                                   {4095, 70'000}}};
+  const std::vector<std::pair<std::size_t, std::size_t>> ranges{
+      {0, 0},          {0, 1},     {0, size},         {0, size + 10}, {size - 1, 1},
+      {size - 1, 100}, {size, 10}, {size + 1000, 10}, {4095, 70'000}};
   for (const auto& [offset, length] : ranges) {
     std::string into(length, '?');
     const std::string call = "read_at(" + std::to_string(offset) + ", " + std::to_string(length) + " bytes)";
@@ -236,19 +217,6 @@ void reading_a_snapshot_at_any_offset(StorageTrial& t) {
     require(*count == expected.size() && into.substr(0, *count) == expected, call + " returns wrong bytes.");
   }
 }
-
-/// A thread that is joined even if the test throws.
-class Beside {
- public:
-  template <class Task>
-  explicit Beside(Task task) : thread_(std::move(task)) {}
-  ~Beside() { thread_.join(); }
-  Beside(const Beside&) = delete;
-  Beside& operator=(const Beside&) = delete;
-
- private:
-  std::thread thread_;
-};
 
 std::error_code write_whole(SnapshotWriter& writer, const SnapshotData& snapshot) {
   const std::string_view bytes = snapshot.bytes;
@@ -270,7 +238,6 @@ std::string read_in_pieces(SnapshotReader& reader, const std::string& text) {
 }
 
 void snapshots_live_beside_writes(StorageTrial& t) {
-  t.begin();
   t.append(1, 10, 1);
   const std::string text = long_text();
   t.run(Do().snapshot(5, 1, text), "publishing a snapshot at 5");
@@ -283,9 +250,9 @@ void snapshots_live_beside_writes(StorageTrial& t) {
   std::error_code written;
   std::array<std::string, 2> problems;
   {
-    const Beside writing([&] { written = write_whole(**writer, next_one); });
-    const Beside first([&] { problems[0] = read_in_pieces(**reader, text); });
-    const Beside second([&] { problems[1] = read_in_pieces(**reader, text); });
+    const std::jthread writing([&] { written = write_whole(**writer, next_one); });
+    const std::jthread first([&] { problems[0] = read_in_pieces(**reader, text); });
+    const std::jthread second([&] { problems[1] = read_in_pieces(**reader, text); });
     for (std::uint64_t index = 11; index <= 40; ++index) t.append(index, index, 2);
   }
   require_success(written, "writing a snapshot beside write()");
@@ -295,28 +262,26 @@ void snapshots_live_beside_writes(StorageTrial& t) {
   t.verify("after a snapshot was written beside write()");
 }
 
-constexpr std::array kSnapshotRules{
-    StorageRule{"a published snapshot becomes the newest one", a_published_snapshot_is_the_newest},
-    StorageRule{"a snapshot may be empty", an_empty_snapshot_is_one},
-    StorageRule{"a snapshot can be published on an empty log", a_snapshot_on_an_empty_log},
-    StorageRule{"publish() also applies its batch", publish_does_its_batch_too},
-    StorageRule{"open() returns the configuration of the snapshot and each later one in the log",
-                configurations_follow_the_snapshot},
-    StorageRule{"an unpublished snapshot has no effect", an_unpublished_snapshot_leaves_nothing},
-    StorageRule{"close() discards an unfinished snapshot", a_snapshot_open_at_close_leaves_nothing},
-    StorageRule{"a received snapshot can continue after an interruption", an_interrupted_snapshot_can_continue},
-    StorageRule{"a received snapshot continues only the same one", only_the_same_snapshot_continues},
-    StorageRule{"a new snapshot discards an unpublished one", another_unpublished_snapshot_is_given_up},
-    StorageRule{"publish() refuses a snapshot that is not newer, and changes nothing", a_stale_snapshot_is_refused},
-    StorageRule{"a snapshot reader stays valid after newer snapshots and after close()", readers_stay_valid},
-    StorageRule{"snapshots can be written and read in parallel with write()", snapshots_live_beside_writes},
-    StorageRule{"a snapshot can be read at any offset", reading_a_snapshot_at_any_offset},
-};
-
 }  // namespace
 
-std::span<const StorageRule> storage_snapshot_rules() {
-  return kSnapshotRules;
+std::vector<StorageRule> storage_snapshot_rules() {
+  return {
+      {"a published snapshot becomes the newest one", a_published_snapshot_is_the_newest},
+      {"a snapshot may be empty", an_empty_snapshot_is_one},
+      {"a snapshot can be published on an empty log", a_snapshot_on_an_empty_log},
+      {"publish() also applies its batch", publish_does_its_batch_too},
+      {"open() returns the configuration of the snapshot and each later one in the log",
+       configurations_follow_the_snapshot},
+      {"an unpublished snapshot has no effect", an_unpublished_snapshot_leaves_nothing},
+      {"close() discards an unfinished snapshot", a_snapshot_open_at_close_leaves_nothing},
+      {"a received snapshot can continue after an interruption", an_interrupted_snapshot_can_continue},
+      {"a received snapshot continues only the same one", only_the_same_snapshot_continues},
+      {"a new snapshot discards an unpublished one", another_unpublished_snapshot_is_given_up},
+      {"publish() refuses a snapshot that is not newer, and changes nothing", a_stale_snapshot_is_refused},
+      {"a snapshot reader stays valid after newer snapshots and after close()", readers_stay_valid},
+      {"snapshots can be written and read in parallel with write()", snapshots_live_beside_writes},
+      {"a snapshot can be read at any offset", reading_a_snapshot_at_any_offset},
+  };
 }
 
 }  // namespace libraft::testkit

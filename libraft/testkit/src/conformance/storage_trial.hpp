@@ -4,8 +4,8 @@
 #include <libraft/testkit/storage_conformance.hpp>
 
 #include <memory>
-#include <span>
 #include <string>
+#include <vector>
 
 #include "conformance/storage_model.hpp"
 
@@ -39,27 +39,32 @@ class StorageTrial {
   void verify_after_crash(std::uint64_t seed, const std::string& when);
   /// Opens another instance and compares it with the model.
   void reopen(const std::string& when);
+  /// Opens this instance, reads everything and compares it with the model.
+  void verify_closed(const std::string& when);
 
   StorageMedium medium;
   std::unique_ptr<Storage> storage;
   StorageModel model;
 };
 
-/// A rule and its check. The storage is not open when `run` begins.
+enum class Start { formatted, closed };
+
+/// A rule and its check.
 struct StorageRule {
   const char* name;
   void (*run)(StorageTrial&);
+  Start start = Start::formatted;  ///< of the storage, when `run` begins
 };
 
-std::span<const StorageRule> storage_basic_rules();
-std::span<const StorageRule> storage_log_rules();
-std::span<const StorageRule> storage_snapshot_rules();
+std::vector<StorageRule> storage_basic_rules();
+std::vector<StorageRule> storage_log_rules();
+std::vector<StorageRule> storage_snapshot_rules();
 /// For Storage::begin_write and Storage::begin_write_memo. They use the abilities that the medium has.
-std::span<const StorageRule> storage_begun_write_rules();
+std::vector<StorageRule> storage_begun_write_rules();
 /// For media that can be full.
-std::span<const StorageRule> storage_space_rules();
+std::vector<StorageRule> storage_space_rules();
 /// For media that can crash.
-std::span<const StorageRule> storage_crash_rules();
+std::vector<StorageRule> storage_crash_rules();
 
 /// Calls `check` and reports its result. An exception is a failure.
 void report_check(const std::string& name, const ConformanceReport& report, const std::function<void()>& check);

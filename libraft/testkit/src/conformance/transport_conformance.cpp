@@ -1,11 +1,11 @@
 // One function for each rule of transport.hpp.
 #include <libraft/testkit/transport_conformance.hpp>
 
+#include "codec/previous_wire.hpp"
 #include "conformance/transport_conformance_bench.hpp"
 #include "conformance/transport_conformance_messages.hpp"
 
 #include <algorithm>
-#include <atomic>
 #include <exception>
 #include <string>
 #include <thread>
@@ -41,7 +41,6 @@ void limits_leave_room(Bench& bench) {
 }
 
 void every_kind_arrives(Bench& bench) {
-  bench.start_all();
   for (const RequestKind kind : kAllRequestKinds) {
     // Requests with an even number get a positive reply, the others a negative one. So send two in a row.
     for (int i = 0; i < 2; ++i) bench.exchange(1, 2, kind);
@@ -49,7 +48,6 @@ void every_kind_arrives(Bench& bench) {
 }
 
 void any_bytes_arrive(Bench& bench) {
-  bench.start_all();
   std::vector<std::string> payloads{"",         std::string(1, '\0'), "text",         "\xc3\xa9",
                                     "\xff\xfe", every_byte(),         "\xed\xa0\x80", "\"\\/\b\n\r\t</script>\x7f",
                                     noise(1000)};
@@ -60,12 +58,10 @@ void any_bytes_arrive(Bench& bench) {
 }
 
 void a_heartbeat_arrives(Bench& bench) {
-  bench.start_all();
   bench.exchange(1, 2, [](std::uint64_t number) { return AppendEntries{{number}, {}, {}, {}, 0}; });
 }
 
 void each_reaches_the_node_it_names(Bench& bench) {
-  bench.start_all();
   for (const int from : {1, 2, 3}) {
     for (const int to : {1, 2, 3}) {
       if (from != to) bench.exchange(from, to);
@@ -97,7 +93,6 @@ void send_until_answered(Bench& bench, int from, const std::vector<int>& receive
 }
 
 void one_send_reaches_several(Bench& bench) {
-  bench.start_all();
   bench.exchange(1, 2);
   send_until_answered(bench, 1, {2, 3, 2, 3, 3, 2});
   bench.send(1, {});
@@ -105,14 +100,12 @@ void one_send_reaches_several(Bench& bench) {
 }
 
 void many_in_flight_are_answered(Bench& bench) {
-  bench.start_all();
   bench.exchange(1, 2);
   const std::size_t count = std::min<std::size_t>(bench.life(1).transport->limits().in_flight_max, 256);
   send_until_answered(bench, 1, std::vector<int>(count, 2));
 }
 
 void replies_find_their_requests(Bench& bench) {
-  bench.start_all();
   bench.exchange(1, 2);
   bench.exchange(3, 2);
   bench.life(2).answers = false;
@@ -131,7 +124,6 @@ void replies_find_their_requests(Bench& bench) {
 }
 
 void a_stranger_is_answered(Bench& bench) {
-  bench.start_all();
   const std::vector<Peer> only_second{bench.setup().members.at(1)};
   bench.life(1).transport->set_peers(only_second);
   for (const RequestKind kind : kAllRequestKinds) bench.exchange(3, 1, kind);
@@ -140,7 +132,6 @@ void a_stranger_is_answered(Bench& bench) {
 }
 
 void the_newest_peers_count(Bench& bench) {
-  bench.start_all();
   bench.exchange(1, 3);
   bench.life(1).transport->set_peers({});
   const std::vector<Peer> only_third{bench.setup().members.at(2)};
@@ -152,7 +143,6 @@ void the_newest_peers_count(Bench& bench) {
 }
 
 void the_stated_size_arrives(Bench& bench) {
-  bench.start_all();
   const Bytes payload(noise(bench.life(1).transport->limits().message_bytes_max));
   bench.exchange(1, 2, append_with(payload));
   bench.exchange(1, 2, [&](std::uint64_t number) { return make_chunk(number, payload); });
@@ -168,7 +158,6 @@ void the_stated_size_arrives(Bench& bench) {
 }
 
 void another_cluster_is_not_heard(Bench& bench) {
-  bench.start_all();
   bench.exchange(1, 2);
   // A node of this cluster sends a message of another cluster.
   Message foreign = bench.request(1, 2, make_request(RequestKind::timeout_now, bench.next_number()));
@@ -193,15 +182,13 @@ void another_cluster_is_not_heard(Bench& bench) {
 }
 
 void another_receiver_is_not_reached(Bench& bench) {
-  bench.start_all();
   std::vector<Peer> mixed_up = bench.peers_of(1);
   std::swap(mixed_up.at(0).address, mixed_up.at(1).address);
   bench.life(1).transport->set_peers(mixed_up);
   // Transports that ignore addresses deliver these messages to the right nodes. No transport may deliver them to the
   // nodes at the wrong addresses.
-  for (const int to : {2, 3}) {
+  for (const int to : {2, 3})
     bench.send(1, {bench.request(1, to, make_request(RequestKind::timeout_now, bench.next_number()))});
-  }
   let_pass(bench, 2, 3);
   let_pass(bench, 3, 2);
   bench.life(1).transport->set_peers(bench.peers_of(1));
@@ -210,7 +197,6 @@ void another_receiver_is_not_reached(Bench& bench) {
 }
 
 void an_unknown_node_swallows(Bench& bench) {
-  bench.start_all();
   Message lost = bench.request(1, 2, make_request(RequestKind::timeout_now, bench.next_number()));
   lost.route.to = {0x7777'7777'7777'7777};
   bench.send(1, {bench.forbidden(lost)});
@@ -219,7 +205,6 @@ void an_unknown_node_swallows(Bench& bench) {
 }
 
 void an_unasked_reply_does_no_harm(Bench& bench) {
-  bench.start_all();
   Message never_sent = bench.request(1, 2, make_request(RequestKind::request_vote, bench.next_number()));
   never_sent.route.exchange = 0x6666'6666'6666'6666;
   bench.send(2, {make_reply(never_sent), make_reply(never_sent)});
@@ -255,13 +240,11 @@ void an_unreachable_peer_is_reported(Bench& bench) {
 }
 
 void a_silent_peer_holds_up_no_other(Bench& bench) {
-  bench.start_all();
   bench.life(2).answers = false;
   constexpr std::size_t kCount = 2000;
   const Bytes command(noise(1024));
-  for (std::size_t i = 0; i < kCount; ++i) {
+  for (std::size_t i = 0; i < kCount; ++i)
     bench.send(1, {bench.request(1, 2, make_append(bench.next_number(), command))});
-  }
   bench.exchange(1, 3);
   bench.exchange(3, 1);
   // A network may lose a few messages unnoticed. If most are lost, the transport dropped them and must report it.
@@ -275,55 +258,35 @@ void a_silent_peer_holds_up_no_other(Bench& bench) {
   bench.exchange(1, 2);
 }
 
-/// A thread that keeps sending one message.
-class Sender {
- public:
-  Sender(Transport& transport, Message message)
-      : thread_([this, &transport, message = std::move(message)] {
-          for (int i = 0; i < kSendsMax && !is_over_; ++i) {
-            std::vector<Message> messages(2, message);
-            transport.send(messages);
-            std::this_thread::yield();
-          }
-        }) {}
-  Sender(const Sender&) = delete;
-  Sender& operator=(const Sender&) = delete;
-  ~Sender() {
-    is_over_ = true;
-    thread_.join();
-  }
-
- private:
-  /// Enough messages that the thread still sends when the transport stops. The bound helps if a broken transport
-  /// delivers messages faster than the suite can check them.
-  static constexpr int kSendsMax = 20000;
-
-  std::atomic<bool> is_over_ = false;
-  std::thread thread_;
-};
+/// Enough messages that the thread still sends when the transport stops. The bound helps if a broken transport delivers
+/// messages faster than the suite can check them.
+constexpr int kSendsMax = 20000;
 
 void stop_is_final(Bench& bench) {
-  bench.start_all();
   for (int round = 0; round < 10; ++round) {
     bench.start(2);
     bench.exchange(1, 2);  // a transport may pause before it connects again, and drop all that the sender sends
     const std::uint64_t number = bench.next_number();
     const Message message = bench.request(1, 2, make_request(RequestKind::timeout_now, number));
-    const Sender sender(*bench.life(1).transport, message);
+    const std::jthread sender([&transport = *bench.life(1).transport, &message](const std::stop_token& done) {
+      for (int i = 0; i < kSendsMax && !done.stop_requested(); ++i) {
+        std::vector<Message> messages(2, message);
+        transport.send(messages);
+        std::this_thread::yield();
+      }
+    });
     const auto has_arrived = [&] { return bench.life(2).requests_seen.contains(number); };
     for (int attempt = 0; attempt < Bench::kAttempts && !has_arrived(); ++attempt) bench.wait(has_arrived);
     bench.expect(has_arrived(), "nothing arrived");
     bench.stop(2);
   }
-  for (int i = 0; i < 10; ++i) {
+  for (int i = 0; i < 10; ++i)
     bench.send(1, {bench.request(1, 2, make_request(RequestKind::timeout_now, bench.next_number()))});
-  }
   let_pass(bench, 1, 3);
   let_pass(bench, 3, 1);
 }
 
 void stop_may_be_repeated(Bench& bench) {
-  bench.start_all();
   {
     // A second transport for a running node. Its start probably fails because the address is in use.
     Bell bell;
@@ -361,7 +324,6 @@ void stop_gives_open_requests_up(Bench& bench) {
 }
 
 void a_node_comes_back(Bench& bench) {
-  bench.start_all();
   for (int round = 0; round < 3; ++round) {
     bench.exchange(1, 2);
     bench.stop(2);
@@ -373,8 +335,106 @@ void a_node_comes_back(Bench& bench) {
   }
 }
 
+// Notes, probes, and changing incarnations.
+
+/// Makes requests of this kind, as a node sends them in a cluster of that version.
+Bench::MakeBody in_wire(std::uint32_t version, const MessageBody& body) {
+  Message message{{}, body};
+  codec::to_wire(version, message);
+  return [sent = message.body](std::uint64_t /*number*/) { return sent; };
+}
+
+Bench::MakeBody note_carrier(const Bench& bench) {
+  return in_wire(bench.version(), RpcRequest{});
+}
+
+void notes_arrive_on_every_kind(Bench& bench) {
+  for (const std::string& note : {std::string(1, '\0'), std::string("text"), every_byte(), noise(100'000)}) {
+    const Bytes fitting = Bytes(note).slice(0, bench.life(1).transport->limits().message_bytes_max / 2 + 1);
+    for (const RequestKind kind : kAllRequestKinds) {
+      const auto make = [kind](std::uint64_t number) { return make_request(kind, number); };
+      bench.exchange(1, 2, make, fitting);
+    }
+    for (const std::uint32_t version : {kOldestClusterVersion, bench.version()}) {
+      for (const RpcService service : {RpcService::node, RpcService::host})
+        bench.exchange(1, 2, in_wire(version, RpcRequest{service}), fitting);
+    }
+  }
+}
+
+void the_largest_note_arrives(Bench& bench) {
+  bench.exchange(1, 2, note_carrier(bench), Bytes(noise(bench.life(1).transport->limits().message_bytes_max)));
+}
+
+void a_probe_is_answered(Bench& bench) {
+  for (const std::uint32_t version : {kOldestClusterVersion, bench.version()})
+    bench.exchange(1, 2, in_wire(version, ProbeRequest{}));
+}
+
+void a_note_of_a_stranger_is_answered(Bench& bench) {
+  bench.life(1).transport->set_peers({});
+  bench.exchange(3, 1, note_carrier(bench), Bytes("from a stranger"));
+}
+
+/// Sends several auxiliary RPCs in one call, and returns their numbers.
+std::vector<std::uint64_t> send_notes(Bench& bench) {
+  std::vector<std::uint64_t> numbers(std::min<std::size_t>(bench.life(1).transport->limits().in_flight_max + 4, 8));
+  std::vector<Message> messages;
+  for (std::uint64_t& number : numbers) {
+    number = bench.next_number();
+    messages.push_back(bench.request(1, 2, note_carrier(bench)(number), Bytes(std::to_string(number))));
+  }
+  bench.send(1, std::move(messages));
+  return numbers;
+}
+
+void no_note_replaces_another(Bench& bench) {
+  bench.exchange(1, 2, note_carrier(bench), Bytes("first"));
+  // A transport may lose a few. One that keeps only the newest waiting note loses most.
+  for (int attempt = 0; attempt < Bench::kAttempts; ++attempt) {
+    const std::vector<std::uint64_t> numbers = send_notes(bench);
+    const auto are_most_answered = [&] {
+      const auto is_answered = [&](std::uint64_t number) { return bench.life(1).replies_seen.contains(number); };
+      const auto answered = static_cast<std::size_t>(std::count_if(numbers.begin(), numbers.end(), is_answered));
+      return 3 * answered >= 2 * numbers.size();
+    };
+    if (bench.wait(are_most_answered)) return;
+  }
+  bench.complain("of several auxiliary RPCs in flight, most were never answered");
+}
+
+void open_notes_hold_up_no_vote(Bench& bench) {
+  bench.exchange(1, 2);
+  bench.life(2).answers = false;
+  for (int attempt = 0; attempt < Bench::kAttempts && bench.life(2).open.empty(); ++attempt) {
+    send_notes(bench);
+    bench.wait([&] { return !bench.life(2).open.empty(); });
+  }
+  bench.expect(!bench.life(2).open.empty(), "no auxiliary RPC arrived");
+  bench.life(2).answers = true;  // but not those in `open`
+  bench.exchange(1, 2, RequestKind::request_vote);
+  bench.exchange(1, 2, [](std::uint64_t number) { return AppendEntries{{number}, {}, {}, {}, 0}; });
+  bench.answer_open(2);
+}
+
+void incarnations_may_change(Bench& bench) {
+  bench.exchange(1, 2);
+  for (const int node : {1, 2}) {
+    bench.life(node).identity.incarnation.value ^= std::uint64_t{1} << 40;
+    bench.exchange(1, 2);
+    bench.exchange(2, 1, RequestKind::request_vote);
+  }
+}
+
+/// A rule and its check.
+struct TransportRule {
+  const char* name;
+  void (*run)(Bench&);
+  bool needs_all = true;  ///< false: no node runs when `run` begins
+};
+
 constexpr TransportRule kChecks[] = {
-    {"limits() is not zero", limits_leave_room},
+    {"limits() is not zero", limits_leave_room, false},
     {"requests and replies of every kind arrive unaltered", every_kind_arrives},
     {"payloads of any bytes arrive unaltered", any_bytes_arrive},
     {"an AppendEntries without entries arrives unaltered", a_heartbeat_arrives},
@@ -390,17 +450,25 @@ constexpr TransportRule kChecks[] = {
     {"a message to an unknown node is dropped", an_unknown_node_swallows},
     {"an unexpected reply is harmless", an_unasked_reply_does_no_harm},
     {"send() to an unreachable peer does not block, and the transport reports the peer's state",
-     an_unreachable_peer_is_reported},
+     an_unreachable_peer_is_reported, false},
     {"a peer that does not reply does not delay other peers, and the transport reports lost messages",
      a_silent_peer_holds_up_no_other},
     {"the sink is not called after stop() has returned", stop_is_final},
     {"stop() may be called twice, and after a failed start()", stop_may_be_repeated},
-    {"stop() returns while requests wait for replies", stop_gives_open_requests_up},
+    {"stop() returns while requests wait for replies", stop_gives_open_requests_up, false},
     {"a node can restart with the same id and address", a_node_comes_back},
+    {"requests and replies of every kind keep their `note`, and replies their `founder`", notes_arrive_on_every_kind},
+    {"an auxiliary RPC of message_bytes_max arrives, and so does its answer", the_largest_note_arrives},
+    {"a probe is delivered, and its reply returns", a_probe_is_answered},
+    {"an auxiliary RPC from a node that is not a peer is answered", a_note_of_a_stranger_is_answered},
+    {"several auxiliary RPCs may be in flight, and none replaces another", no_note_replaces_another},
+    {"votes and heartbeats pass auxiliary RPCs that wait for their answer", open_notes_hold_up_no_vote},
+    {"a running node can change its incarnation", incarnations_may_change},
 };
 
 ConformanceCheck run(const TransportRule& check, Bench& bench) {
   try {
+    if (check.needs_all) bench.start_all();
     check.run(bench);
   } catch (const std::exception& error) {
     bench.complain(std::string("an exception came out: ") + error.what());
@@ -414,15 +482,11 @@ ConformanceCheck run(const TransportRule& check, Bench& bench) {
 bool run_transport_conformance(const TransportConformanceSetup& setup, const ConformanceReport& report) {
   Bench bench(setup);
   bool all_passed = true;
-  const auto run_all = [&](std::span<const TransportRule> rules) {
-    for (const TransportRule& rule : rules) {
-      const ConformanceCheck result = run(rule, bench);
-      all_passed = all_passed && result.passed;
-      report(result);
-    }
-  };
-  run_all(kChecks);
-  run_all(transport_note_rules());
+  for (const TransportRule& rule : kChecks) {
+    const ConformanceCheck result = run(rule, bench);
+    all_passed = all_passed && result.passed;
+    report(result);
+  }
   return all_passed;
 }
 

@@ -4,60 +4,6 @@
 
 namespace libraft::testkit {
 
-void Bell::ring() {
-  const std::lock_guard lock(mutex_);
-  is_rung_ = true;
-  rung_.notify_all();
-}
-
-void Bell::wait() {
-  std::unique_lock lock(mutex_);
-  rung_.timed_wait(lock, std::chrono::milliseconds(20), [this] { return is_rung_; });
-  is_rung_ = false;
-}
-
-void CollectingSink::receive(std::span<Message> messages) {
-  {
-    const std::lock_guard lock(mutex_);
-    if (is_closed_) ++late_calls_;
-    for (Message& message : messages) inbox_.push_back(std::move(message));
-  }
-  bell_.ring();
-}
-
-void CollectingSink::peer_changed(NodeId peer, PeerEvent event) {
-  {
-    const std::lock_guard lock(mutex_);
-    if (is_closed_) ++late_calls_;
-    events_.emplace_back(peer, event);
-  }
-  bell_.ring();
-}
-
-void CollectingSink::close() {
-  const std::lock_guard lock(mutex_);
-  is_closed_ = true;
-}
-
-std::vector<Message> CollectingSink::take() {
-  const std::lock_guard lock(mutex_);
-  return std::exchange(inbox_, {});
-}
-
-int CollectingSink::take_late_calls() {
-  const std::lock_guard lock(mutex_);
-  return std::exchange(late_calls_, 0);
-}
-
-std::vector<PeerEvent> CollectingSink::events_of(NodeId peer) const {
-  const std::lock_guard lock(mutex_);
-  std::vector<PeerEvent> found;
-  for (const auto& event : events_) {
-    if (event.first == peer) found.push_back(event.second);
-  }
-  return found;
-}
-
 std::string Bench::finish() {
   for (const int number : {1, 2, 3}) stop(number);
   check_silence();
@@ -96,10 +42,6 @@ Life& Bench::start(int number, ClusterId cluster) {
   return *life;
 }
 
-void Bench::start_all() {
-  for (const int number : {1, 2, 3}) start(number);
-}
-
 void Bench::stop(int number) {
   auto& life = lives_.at(index_of(number));
   if (!life) return;
@@ -112,9 +54,7 @@ void Bench::stop(int number) {
 
 /// Reports each late call once, in the check during which it was noticed.
 void Bench::check_silence() {
-  for (const auto& life : ended_) {
-    expect(life->sink.take_late_calls() == 0, "the sink was called after stop returned");
-  }
+  for (const auto& life : ended_) expect(life->sink.take_late_calls() == 0, "the sink was called after stop returned");
 }
 
 Message Bench::request(int from, int to, MessageBody body, Bytes note) {
@@ -134,14 +74,6 @@ Message Bench::request(int from, int to, MessageBody body, Bytes note) {
 Message Bench::forbidden(Message message) {
   forbidden_.insert(number_of(message));
   return message;
-}
-
-void Bench::allow(const Message& message) {
-  forbidden_.erase(number_of(message));
-}
-
-void Bench::send(int from, std::vector<Message> messages) {
-  life(from).transport->send(messages);
 }
 
 void Bench::answer_open(int number) {

@@ -24,9 +24,17 @@ namespace libraft::testkit {
 /// Wakes the suite when a sink is called, on whatever thread that happens.
 class Bell {
  public:
-  void ring();
+  void ring() {
+    const std::lock_guard lock(mutex_);
+    is_rung_ = true;
+    rung_.notify_all();
+  }
   /// Returns if ring() was called since the last wait, or after 20 ms.
-  void wait();
+  void wait() {
+    std::unique_lock lock(mutex_);
+    rung_.timed_wait(lock, std::chrono::milliseconds(20), [this] { return is_rung_; });
+    is_rung_ = false;
+  }
 
  private:
   std::mutex mutex_;
@@ -39,15 +47,44 @@ class CollectingSink final : public MessageSink {
  public:
   explicit CollectingSink(Bell& bell) : bell_(bell) {}
 
-  void receive(std::span<Message> messages) override;
-  void peer_changed(NodeId peer, PeerEvent event) override;
-
-  void close();
-  [[nodiscard]] std::vector<Message> take();
+  void receive(std::span<Message> messages) override {
+    {
+      const std::lock_guard lock(mutex_);
+      if (is_closed_) ++late_calls_;
+      for (Message& message : messages) inbox_.push_back(std::move(message));
+    }
+    bell_.ring();
+  }
+  void peer_changed(NodeId peer, PeerEvent event) override {
+    {
+      const std::lock_guard lock(mutex_);
+      if (is_closed_) ++late_calls_;
+      events_.emplace_back(peer, event);
+    }
+    bell_.ring();
+  }
+  void close() {
+    const std::lock_guard lock(mutex_);
+    is_closed_ = true;
+  }
+  [[nodiscard]] std::vector<Message> take() {
+    const std::lock_guard lock(mutex_);
+    return std::exchange(inbox_, {});
+  }
   /// Calls after close(), since the last call of this function.
-  [[nodiscard]] int take_late_calls();
+  [[nodiscard]] int take_late_calls() {
+    const std::lock_guard lock(mutex_);
+    return std::exchange(late_calls_, 0);
+  }
   /// The events of `peer`, oldest first.
-  [[nodiscard]] std::vector<PeerEvent> events_of(NodeId peer) const;
+  [[nodiscard]] std::vector<PeerEvent> events_of(NodeId peer) const {
+    const std::lock_guard lock(mutex_);
+    std::vector<PeerEvent> found;
+    for (const auto& event : events_) {
+      if (event.first == peer) found.push_back(event.second);
+    }
+    return found;
+  }
 
  private:
   Bell& bell_;
@@ -85,7 +122,9 @@ class Bench {
 
   /// Starts node `number` (1 to 3) with the other two as its peers, and stops it first if it runs.
   Life& start(int number, ClusterId cluster = kCluster);
-  void start_all();
+  void start_all() {
+    for (const int number : {1, 2, 3}) start(number);
+  }
   void stop(int number);
   [[nodiscard]] Life& life(int number) { return *lives_.at(index_of(number)); }
   [[nodiscard]] NodeId id_of(int number) const { return setup_.members.at(index_of(number)).id; }
@@ -101,8 +140,8 @@ class Bench {
   /// Complains if the transport delivers `message` to any node. Returns the message.
   [[nodiscard]] Message forbidden(Message message);
   /// Undoes forbidden().
-  void allow(const Message& message);
-  void send(int from, std::vector<Message> messages);
+  void allow(const Message& message) { forbidden_.erase(number_of(message)); }
+  void send(int from, std::vector<Message> messages) { life(from).transport->send(messages); }
   /// Answers the requests in `open` of the node, newest first.
   void answer_open(int number);
 
@@ -138,13 +177,5 @@ class Bench {
   std::uint64_t next_incarnation_ = 0xf000'0000'0000'0001;
   std::string complaint_;
 };
-
-/// A rule and its check. No node runs when `run` begins.
-struct TransportRule {
-  const char* name;
-  void (*run)(Bench&);
-};
-
-[[nodiscard]] std::span<const TransportRule> transport_note_rules();
 
 }  // namespace libraft::testkit

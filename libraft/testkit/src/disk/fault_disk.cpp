@@ -121,17 +121,9 @@ void DiskModel::rename(const std::string& from, const std::string& to) {
   change_name({NameChange::Kind::rename, from, to, names_.at(from)});
 }
 
-void DiskModel::remove(const std::string& path) {
-  change_name({NameChange::Kind::remove, path, {}, names_.at(path)});
-}
-
 void DiskModel::change_name(NameChange change) {
   apply(names_, change);
   pending_names_.push_back(std::move(change));
-}
-
-void DiskModel::add_directory(const std::string& path) {
-  if (directories_.insert(path).second) add_directory(parent_of(path));
 }
 
 void DiskModel::write(FileNumber file, std::uint64_t offset, std::string_view bytes) {
@@ -153,10 +145,6 @@ void DiskModel::sync(FileNumber file) {
   FileState& state = files_.at(file);
   for (const DataChange& change : state.pending) apply(state.durable, change);
   state.pending.clear();
-}
-
-void DiskModel::fail_sync(FileNumber file) {
-  files_.at(file).pending.clear();
 }
 
 void DiskModel::sync_directory(const std::string& path) {
@@ -191,9 +179,8 @@ void DiskModel::shorten(FileNumber file, std::uint64_t size) {
   state.bad_sectors.erase(state.bad_sectors.lower_bound(size), state.bad_sectors.end());
   // A later sync must not undo the damage.
   std::erase_if(state.pending, [size](const DataChange& change) { return change.offset >= size; });
-  for (DataChange& change : state.pending) {
+  for (DataChange& change : state.pending)
     change.bytes.resize(base::to_size(std::min<std::uint64_t>(change.bytes.size(), size - change.offset)));
-  }
 }
 
 void DiskModel::spoil_sector(FileNumber file, std::uint64_t offset) {
@@ -267,9 +254,8 @@ std::vector<PendingChange> DiskModel::pending() const {
       if (change.offset + change.bytes.size() > state.durable.size()) all.push_back({Kind::growth, path});
     }
   }
-  for (const NameChange& change : pending_names_) {
+  for (const NameChange& change : pending_names_)
     all.push_back({Kind::name, change.kind == NameChange::Kind::rename ? change.to : change.path});
-  }
   return all;
 }
 
@@ -331,18 +317,9 @@ void DiskModel::apply(std::string& contents, const DataChange& change) {
 void DiskModel::apply(Names& names, const NameChange& change) {
   const auto named = names.find(change.path);
   const bool is_there = named != names.end() && named->second == change.file;
-  switch (change.kind) {
-    case NameChange::Kind::create:
-      names[change.path] = change.file;
-      break;
-    case NameChange::Kind::rename:
-      if (is_there) names.erase(named);
-      names[change.to] = change.file;
-      break;
-    case NameChange::Kind::remove:
-      if (is_there) names.erase(named);
-      break;
-  }
+  if (is_there) names.erase(named);
+  if (change.kind == NameChange::Kind::create) names[change.path] = change.file;
+  if (change.kind == NameChange::Kind::rename) names[change.to] = change.file;
 }
 
 void DiskModel::apply_partly(std::string& contents, const DataChange& change, Survival& survival) {
@@ -362,9 +339,7 @@ void DiskModel::apply_partly(std::string& contents, const DataChange& change, Su
 void DiskModel::forget_unreachable() {
   std::set<FileNumber> named;
   for (const auto& [path, file] : names_) named.insert(file);
-  for (auto file = files_.begin(); file != files_.end();) {
-    file = named.count(file->first) != 0 ? std::next(file) : files_.erase(file);
-  }
+  std::erase_if(files_, [&named](const auto& file) { return !named.contains(file.first); });
 }
 
 }  // namespace libraft::testkit

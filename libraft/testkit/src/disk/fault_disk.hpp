@@ -3,7 +3,6 @@
 
 #include <libraft/testkit/fault_file_system.hpp>
 
-#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -53,14 +52,16 @@ class DiskModel {
   /// `path` must not exist, but its directory must.
   FileNumber create(const std::string& path);
   void rename(const std::string& from, const std::string& to);
-  void remove(const std::string& path);
-  void add_directory(const std::string& path);
+  void remove(const std::string& path) { change_name({NameChange::Kind::remove, path, {}, names_.at(path)}); }
+  void add_directory(const std::string& path) {
+    if (directories_.insert(path).second) add_directory(parent_of(path));
+  }
   void write(FileNumber file, std::uint64_t offset, std::string_view bytes);
   void truncate(FileNumber file, std::uint64_t size);
 
   void sync(FileNumber file);
   /// Pending changes will never become durable, but stay readable until a crash.
-  void fail_sync(FileNumber file);
+  void fail_sync(FileNumber file) { files_.at(file).pending.clear(); }
   void sync_directory(const std::string& path);
 
   void overwrite(FileNumber file, std::uint64_t offset, std::string_view bytes);

@@ -3,18 +3,116 @@
 #include <libraft/testkit/fault_file_system.hpp>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <filesystem>
+#include <map>
 #include <mutex>
+#include <optional>
+#include <set>
 #include <utility>
 
 #include "base/to_size.hpp"
 #include "disk/fault_disk.hpp"
-#include "disk/fault_state.hpp"
 #include "platform/errors.hpp"
 #include "platform/paths.hpp"
 
 namespace libraft::testkit {
+
+/// The state that a FaultFileSystem shares with its open files and locks. `mutex` protects all members.
+struct FaultFileSystem::Impl {
+  static constexpr std::size_t kCallKinds = static_cast<std::size_t>(FileCall::sync) + 1;
+
+  /// The effect of a call, and the error that it returns.
+  struct Verdict {
+    enum class Effect {
+      whole,    ///< succeeds
+      cut_off,  ///< loses power in the middle: its writes are pending, and it returns an error
+      failed,   ///< an injected error: no effect, except for writes and syncs
+      none,     ///< power was off before
+    };
+    Effect effect = Effect::whole;
+    std::error_code error;
+
+    [[nodiscard]] bool is_without_effect() const { return effect == Effect::none || effect == Effect::failed; }
+  };
+
+  mutable std::mutex mutex;
+  DiskModel disk;
+  std::set<std::string> locked;
+  std::uint64_t epoch = 0;  ///< grows when all open files and locks become invalid
+  bool power_off = false;
+  std::uint64_t bytes_max = kUnlimited;
+  bool is_quota = false;
+  std::uint64_t block_bytes = 4096;
+
+  std::uint64_t calls = 0;
+  std::array<std::uint64_t, kCallKinds> calls_by_kind{};
+  std::uint64_t bytes_written = 0;
+
+  std::map<std::uint64_t, std::error_code> failures;  ///< by call number
+  std::uint64_t power_off_call = 0;
+  struct PowerOffAfter {
+    FileCall kind;
+    std::uint64_t calls;
+  };
+  std::optional<PowerOffAfter> power_off_after;
+  struct KindFailure {
+    FileCall kind;
+    std::error_code error;
+    std::uint64_t skip;
+  };
+  std::optional<KindFailure> kind_failure;
+
+  struct WatchedByte {
+    FileNumber file;
+    std::uint64_t offset;
+    bool was_read = false;
+  };
+  std::optional<WatchedByte> watched;
+
+  /// Holds the mutex to the end of the expression.
+  struct Held {
+    std::lock_guard<std::mutex> lock;
+    Impl& impl;
+    Impl* operator->() const { return &impl; }
+  };
+  Held held() { return {std::lock_guard(mutex), *this}; }
+
+  Verdict enter(FileCall kind) {
+    ++calls;
+    ++calls_by_kind[static_cast<std::size_t>(kind)];
+    if (power_off) return {Verdict::Effect::none, errc::io_error};
+    if (power_off_after && power_off_after->kind == kind) {
+      power_off_call = calls + power_off_after->calls;
+      power_off_after.reset();
+    }
+    if (calls == power_off_call) {
+      power_off = true;
+      return {Verdict::Effect::cut_off, errc::io_error};
+    }
+    if (const auto failure = failures.find(calls); failure != failures.end()) {
+      const std::error_code error = failure->second;
+      failures.erase(failure);
+      return {Verdict::Effect::failed, error};
+    }
+    if (kind_failure && kind_failure->kind == kind && kind_failure->skip-- == 0) {
+      const std::error_code error = kind_failure->error;
+      kind_failure.reset();
+      return {Verdict::Effect::failed, error};
+    }
+    return {};
+  }
+
+  /// Invalidates all open files and locks, because their process died.
+  void end_process() {
+    ++epoch;
+    locked.clear();
+    power_off = false;
+    power_off_call = 0;
+    power_off_after.reset();
+  }
+};
 
 struct DiskImage::Contents {
   DiskModel disk;
@@ -30,10 +128,6 @@ std::string normal(const std::string& path) {
   if (text.rfind("./", 0) == 0) text.erase(0, 2);
   return text == "." ? "" : text;
 }
-
-}  // namespace
-
-namespace {
 
 using Impl = FaultFileSystem::Impl;
 using Verdict = Impl::Verdict;
@@ -67,9 +161,8 @@ class FaultFile final : public File {
     if (!impl_->disk.is_readable(file_, offset, count)) return errno_error(EIO);
     std::copy_n(contents.data() + offset, count, into.begin());
     auto& watched = impl_->watched;
-    if (watched && watched->file == file_ && watched->offset >= offset && watched->offset - offset < count) {
+    if (watched && watched->file == file_ && watched->offset >= offset && watched->offset - offset < count)
       watched->was_read = true;
-    }
     return count;
   }
 
@@ -171,28 +264,23 @@ FaultFileSystem::FaultFileSystem() : impl_(std::make_shared<Impl>()) {}
 FaultFileSystem::~FaultFileSystem() = default;
 
 void FaultFileSystem::fail_at(std::uint64_t call, std::error_code error) {
-  const std::lock_guard lock(impl_->mutex);
-  impl_->failures[call] = error;
+  impl_->held()->failures[call] = error;
 }
 
 void FaultFileSystem::fail_next(FileCall kind, std::error_code error, std::uint64_t skip) {
-  const std::lock_guard lock(impl_->mutex);
-  impl_->kind_failure = {kind, error, skip};
+  impl_->held()->kind_failure = {kind, error, skip};
 }
 
 void FaultFileSystem::power_off_at(std::uint64_t call) {
-  const std::lock_guard lock(impl_->mutex);
-  impl_->power_off_call = call;
+  impl_->held()->power_off_call = call;
 }
 
 void FaultFileSystem::power_off_after(FileCall kind, std::uint64_t calls) {
-  const std::lock_guard lock(impl_->mutex);
-  impl_->power_off_after = {kind, calls};
+  impl_->held()->power_off_after = {kind, calls};
 }
 
 void FaultFileSystem::power_off() {
-  const std::lock_guard lock(impl_->mutex);
-  impl_->power_off = true;
+  impl_->held()->power_off = true;
 }
 
 void FaultFileSystem::clear_faults() {
@@ -210,8 +298,7 @@ void FaultFileSystem::crash(std::uint64_t seed) {
 }
 
 std::vector<PendingChange> FaultFileSystem::pending() const {
-  const std::lock_guard lock(impl_->mutex);
-  return impl_->disk.pending();
+  return impl_->held()->disk.pending();
 }
 
 void FaultFileSystem::crash_keeping(const std::vector<bool>& kept) {
@@ -221,13 +308,11 @@ void FaultFileSystem::crash_keeping(const std::vector<bool>& kept) {
 }
 
 void FaultFileSystem::kill() {
-  const std::lock_guard lock(impl_->mutex);
-  impl_->end_process();
+  impl_->held()->end_process();
 }
 
 bool FaultFileSystem::power_is_off() const {
-  const std::lock_guard lock(impl_->mutex);
-  return impl_->power_off;
+  return impl_->held()->power_off;
 }
 
 void FaultFileSystem::set_bytes_max(std::uint64_t bytes_max) {
@@ -249,23 +334,19 @@ void FaultFileSystem::set_full() {
 }
 
 std::uint64_t FaultFileSystem::calls() const {
-  const std::lock_guard lock(impl_->mutex);
-  return impl_->calls;
+  return impl_->held()->calls;
 }
 
 std::uint64_t FaultFileSystem::calls(FileCall kind) const {
-  const std::lock_guard lock(impl_->mutex);
-  return impl_->calls_by_kind[static_cast<std::size_t>(kind)];
+  return impl_->held()->calls_by_kind[static_cast<std::size_t>(kind)];
 }
 
 std::uint64_t FaultFileSystem::bytes_written() const {
-  const std::lock_guard lock(impl_->mutex);
-  return impl_->bytes_written;
+  return impl_->held()->bytes_written;
 }
 
 std::uint64_t FaultFileSystem::bytes_used() const {
-  const std::lock_guard lock(impl_->mutex);
-  return impl_->disk.bytes_used();
+  return impl_->held()->disk.bytes_used();
 }
 
 Result<std::uint64_t> FaultFileSystem::free_bytes(const std::string&) {
@@ -275,18 +356,15 @@ Result<std::uint64_t> FaultFileSystem::free_bytes(const std::string&) {
 }
 
 void FaultFileSystem::set_block_bytes(std::uint64_t bytes) {
-  const std::lock_guard lock(impl_->mutex);
-  impl_->block_bytes = bytes;
+  impl_->held()->block_bytes = bytes;
 }
 
 std::uint64_t FaultFileSystem::block_bytes(const std::string&) {
-  const std::lock_guard lock(impl_->mutex);
-  return impl_->block_bytes;
+  return impl_->held()->block_bytes;
 }
 
 std::vector<std::string> FaultFileSystem::paths() const {
-  const std::lock_guard lock(impl_->mutex);
-  return impl_->disk.paths();
+  return impl_->held()->disk.paths();
 }
 
 std::optional<std::string> FaultFileSystem::contents(const std::string& path) const {
@@ -296,8 +374,7 @@ std::optional<std::string> FaultFileSystem::contents(const std::string& path) co
 }
 
 std::optional<std::string> FaultFileSystem::durable_contents(const std::string& path) const {
-  const std::lock_guard lock(impl_->mutex);
-  return impl_->disk.durable_contents(normal(path));
+  return impl_->held()->disk.durable_contents(normal(path));
 }
 
 bool FaultFileSystem::overwrite(const std::string& path, std::uint64_t offset, std::string_view bytes) {
@@ -372,8 +449,7 @@ void FaultFileSystem::erase_all() {
 }
 
 DiskDigest FaultFileSystem::digest() const {
-  const std::lock_guard lock(impl_->mutex);
-  return impl_->disk.digest();
+  return impl_->held()->disk.digest();
 }
 
 DiskImage FaultFileSystem::image() const {

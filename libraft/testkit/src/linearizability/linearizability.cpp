@@ -6,7 +6,6 @@
 #include <map>
 
 namespace libraft::testkit {
-
 namespace {
 
 using Kind = HistoryOperation::Kind;
@@ -111,18 +110,16 @@ bool has_unique_values(const RegisterHistory& history) {
 RegisterJudgement judge_register(const RegisterHistory& history, bool use_zones, std::uint64_t& steps_left) {
   if (has_read_from_nowhere(history)) return {Linearizability::violated, false};
   const RegisterHistory simple = simplified(history);
-  if (use_zones && has_unique_values(simple)) {
+  if (use_zones && has_unique_values(simple))
     return {zones_are_linearizable(simple) ? Linearizability::linearizable : Linearizability::violated, false};
-  }
   return {search_linearization(simple, steps_left), true};
 }
 
 LinearizabilityReport check_linearizability(std::span<const HistoryOperation> history,
                                             const LinearizabilityOptions& options) {
   std::map<std::string_view, std::vector<std::size_t>> parts;
-  for (std::size_t position = 0; position < history.size(); ++position) {
+  for (std::size_t position = 0; position < history.size(); ++position)
     parts[history[position].key].push_back(position);
-  }
   LinearizabilityReport report;
   report.keys = parts.size();
   for (const auto& [key, part] : parts) {

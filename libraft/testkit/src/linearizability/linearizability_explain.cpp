@@ -9,7 +9,6 @@
 #include <algorithm>
 
 namespace libraft::testkit {
-
 namespace {
 
 using Kind = HistoryOperation::Kind;
@@ -121,17 +120,9 @@ std::string in_quotes(const std::optional<std::string>& value) {
 
 std::string describe(const HistoryOperation& operation) {
   std::string text = operation.client.empty() ? "a client" : operation.client;
-  switch (operation.kind) {
-    case Kind::put:
-      text += " put " + in_quotes(operation.value);
-      break;
-    case Kind::erase:
-      text += " deleted it";
-      break;
-    case Kind::get:
-      text += operation.value ? " read " + in_quotes(operation.value) : " found nothing";
-      break;
-  }
+  if (operation.kind == Kind::put) text += " put " + in_quotes(operation.value);
+  if (operation.kind == Kind::erase) text += " deleted it";
+  if (operation.kind == Kind::get) text += operation.value ? " read " + in_quotes(operation.value) : " found nothing";
   text += " (#" + std::to_string(operation.id) + ", " + std::to_string(operation.invoked) + " to ";
   return text + (operation.outcome == Outcome::unknown ? "an unknown end)" : std::to_string(operation.responded) + ")");
 }

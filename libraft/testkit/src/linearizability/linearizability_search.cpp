@@ -17,7 +17,6 @@
 #include <unordered_set>
 
 namespace libraft::testkit {
-
 namespace {
 
 constexpr std::size_t kHead = 0;

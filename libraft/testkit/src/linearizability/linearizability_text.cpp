@@ -5,9 +5,9 @@
 
 #include <algorithm>
 #include <charconv>
+#include <map>
 
 namespace libraft::testkit {
-
 namespace {
 
 using Kind = HistoryOperation::Kind;
@@ -57,30 +57,12 @@ std::string lowered(std::string_view word) {
   return lower;
 }
 
-std::string read_kind(std::string_view word, Kind& kind) {
-  if (word == "put") {
-    kind = Kind::put;
-  } else if (word == "get") {
-    kind = Kind::get;
-  } else if (word == "delete") {
-    kind = Kind::erase;
-  } else {
-    return "the second word must be put, get or delete";
-  }
-  return {};
-}
-
-std::string read_outcome(std::string_view word, Outcome& outcome) {
-  if (word == "ok") {
-    outcome = Outcome::ok;
-  } else if (word == "failed") {
-    outcome = Outcome::failed;
-  } else if (word == "unknown") {
-    outcome = Outcome::unknown;
-  } else {
-    return "the fifth word must be ok, failed or unknown";
-  }
-  return {};
+/// Returns false if `word` is none of `names`.
+template <class Value>
+bool read_name(std::string_view word, const std::map<std::string, Value>& names, Value& value) {
+  const auto found = names.find(lowered(word));
+  if (found != names.end()) value = found->second;
+  return found != names.end();
 }
 
 std::string read_times(std::string_view from, std::string_view to, HistoryOperation& operation) {
@@ -92,9 +74,12 @@ std::string read_times(std::string_view from, std::string_view to, HistoryOperat
 }
 
 std::string read_operation(const std::vector<std::string_view>& words, HistoryOperation& operation) {
+  static const std::map<std::string, Kind> kKinds{{"put", Kind::put}, {"get", Kind::get}, {"delete", Kind::erase}};
+  static const std::map<std::string, Outcome> kOutcomes{
+      {"ok", Outcome::ok}, {"failed", Outcome::failed}, {"unknown", Outcome::unknown}};
   if (words.size() != 7) return "an operation must have seven words";
   operation.client = words[0];
-  if (std::string error = read_kind(lowered(words[1]), operation.kind); !error.empty()) return error;
+  if (!read_name(words[1], kKinds, operation.kind)) return "the second word must be put, get or delete";
   if (!decode(words[2], operation.key)) return "a percent sign must be followed by two hexadecimal digits";
   if (words[3] != "-") {
     std::string value;
@@ -103,16 +88,14 @@ std::string read_operation(const std::vector<std::string_view>& words, HistoryOp
   }
   if (operation.kind == Kind::put && !operation.value) return "a put must have a value";
   if (operation.kind == Kind::erase && operation.value) return "the value of a delete must be -";
-  if (std::string error = read_outcome(lowered(words[4]), operation.outcome); !error.empty()) return error;
+  if (!read_name(words[4], kOutcomes, operation.outcome)) return "the fifth word must be ok, failed or unknown";
   return read_times(words[5], words[6], operation);
 }
 
 }  // namespace
 
 std::string parse_history(std::string_view text, std::vector<HistoryOperation>& history) {
-  if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff")) {
-    return "The history is UTF-16. Save it as UTF-8.";
-  }
+  if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff")) return "The history is UTF-16. Save it as UTF-8.";
   for (std::uint64_t line = 1; !text.empty(); ++line) {
     if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);  // a byte order mark, also that of an appended file
     const std::size_t end = std::min(text.find_first_of("\r\n"), text.size());
@@ -121,9 +104,8 @@ std::string parse_history(std::string_view text, std::vector<HistoryOperation>& 
     if (words.empty()) continue;
     HistoryOperation operation;
     operation.id = line;
-    if (const std::string error = read_operation(words, operation); !error.empty()) {
+    if (const std::string error = read_operation(words, operation); !error.empty())
       return "Line " + std::to_string(line) + ": " + error + ".";
-    }
     history.push_back(std::move(operation));
   }
   return {};

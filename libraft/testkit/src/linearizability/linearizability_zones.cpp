@@ -15,7 +15,6 @@
 #include <algorithm>
 
 namespace libraft::testkit {
-
 namespace {
 
 struct Zone {
