@@ -97,7 +97,7 @@ class Plan final : private Watcher {
  public:
   Plan(const Setup& setup, Choices choices)
       : choices_(choices),
-        model_(std::make_unique<raft_sim::MapMachine>()),
+        model_([](FileSystem&) { return std::make_unique<raft_sim::MapMachine>(); }),
         disks_([this](NodeId id) { return cluster_.is_damaged(id) ? nullptr : cluster_.disk(id); },
                wal_storages().make),
         checks_({&model_, &disks_}),

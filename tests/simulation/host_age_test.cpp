@@ -1,6 +1,6 @@
 // Hosts whose replicas fail, which start slowly, and which grow old.
 #include "host_scene.hpp"
-#include "large/large_cluster.hpp"
+#include "large_cluster.hpp"
 #include "node/calls/callers.hpp"
 #include "support/catch.hpp"
 
@@ -100,7 +100,7 @@ TEST_CASE("replicas that have failed are replaced while their host runs") {
   hosts.submit(groups, Bytes("up"));
 }
 
-TEST_CASE("a host that cannot take replicas holds up neither a rebalance nor a removal") {
+TEST_CASE("a host that cannot take replicas holds up no removal, and a rebalance only as long as it is broken") {
   bool is_broken = false;
   Hosts hosts(5, [&is_broken](HostSetup& setup) {
     if (setup.id != NodeId{5}) return;
@@ -116,9 +116,13 @@ TEST_CASE("a host that cannot take replicas holds up neither a rebalance nor a r
     while (hosts.map()->find(group)->members.has(to)) ++to.value;
     REQUIRE(hosts.run(placement::Move{group, {5}, to}) == "done");
   }
-  CHECK(hosts.run(placement::Rebalance{}) == "done");
+  const std::string obstacle = hosts.run(placement::Rebalance{});
+  INFO(obstacle);
+  CHECK(obstacle.contains("ost 5"));
   CHECK(hosts.run(placement::Remove{{4}}) == "done");
-  CHECK(hosts.map()->groups.use_of({5}).planned == 0);
+  is_broken = false;
+  CHECK(hosts.run(placement::Rebalance{}) == "done");
+  CHECK(hosts.map()->groups.use_of({5}).planned >= 7);
 }
 
 TEST_CASE("a host keeps its replicas while it starts them one by one, but not if one never starts") {

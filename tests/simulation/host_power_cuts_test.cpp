@@ -37,7 +37,7 @@ std::uint64_t cut_each_call(const Step& step) {
     scene.fleet.run_until([&] { return victim.is_member(); }, kPatience);
     const std::set<std::uint64_t> after = scene.writes_of_victim();
     const bool has_kept = std::includes(after.begin(), after.end(), before.begin(), before.end());
-    Ending({scene.fleet, scene.faults, scene.calls, scene.recoveries, scene.clients}, {.recovery = true}).run();
+    run_ending({scene.fleet, scene.faults, scene.calls, scene.recoveries, scene.clients}, {.recovery = true});
 
     const BrokenRule broken = scene.stage.verdicts.first().value_or(BrokenRule());
     scene.stage.waivers.erase(Waiver::history_unchecked);

@@ -1,7 +1,7 @@
 // Scene: a simulated cluster of hosts without random faults, for tests that script a situation.
 #pragma once
 
-#include "placed/ending.hpp"
+#include "placed/actor.hpp"
 #include "support/counter.hpp"
 
 #include <chrono>

@@ -16,7 +16,8 @@ TEST_CASE("a new group is bootstrapped after an unwiped machine with a group of 
   PassingFaults faults{fleet};
   Operator calls{fleet, faults};
   RoutedClients clients{fleet};
-  Neighbours neighbours(fleet, faults, calls, clients);
+  Recoveries recoveries{fleet};
+  Neighbours neighbours({fleet, faults, calls, recoveries, clients});
   neighbours.run_earlier_cluster();
   for (NodeId id{1}; id.value <= 4; ++id.value) faults.start(id);
   REQUIRE(calls.complete(placement::Create{{{2}}, kFactor}));

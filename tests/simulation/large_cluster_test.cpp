@@ -1,5 +1,5 @@
 // Many hosts with their default timers. The full run has 200 of them, with 5000 groups.
-#include "large/large_cluster.hpp"
+#include "large_cluster.hpp"
 
 #include "support/catch.hpp"
 #include "support/counter.hpp"

@@ -1,6 +1,6 @@
 // Simulated clusters whose members change and whose nodes lose their disks.
 #include "checks/ledger.hpp"
-#include "run/goals.hpp"
+#include "run/caretaker.hpp"
 #include "run/settings.hpp"
 #include "support/catch.hpp"
 #include "support/counter.hpp"

@@ -254,16 +254,14 @@ TEST_CASE("iT1: a run that differs when it is repeated is flagged") {
   }
   SECTION("state from another run changes only the final states") {
     // All nodes of a run and the model agree.
-    auto runs = std::make_shared<std::uint64_t>(0);
-    service.memory = [runs] {
-      ++*runs;
-      return memory_storages();
+    auto has_run = std::make_shared<bool>(false);
+    service.memory = [has_run] {
+      const std::shared_ptr<bool> run(has_run.get(), [has_run](bool* ended) { *ended = true; });
+      return [run, inner = memory_storages()](NodeId id) { return inner(id); };
     };
     service.storage = {};
-    service.machine = [runs] { return std::make_unique<Text>(*runs > 1 ? "!" : ""); };
-    service.model = [runs] {
-      return std::make_unique<Text>(*runs > 0 ? "!" : "");
-    };                             // created before the storages of the run
+    service.machine = [has_run] { return std::make_unique<Text>(*has_run ? "!" : ""); };
+    service.model = [has_run] { return std::make_unique<Text>(*has_run ? "!" : ""); };
     options.fixed_profile = true;  // too short for snapshots
     options.faults.emplace();
   }
@@ -300,9 +298,10 @@ TEST_CASE("iL2: a request that never completes is flagged even if its client sto
   Settings settings = settings_of(1, options);
   settings.clients.count = 1;
   settings.clients.patience = std::chrono::milliseconds(10);
-  Cluster cluster(service, settings);
-  Agenda agenda(cluster.simulation());
-  Clients clients(service, cluster, agenda, settings, {});
+  Verdicts verdicts;
+  Cluster cluster(service, settings, verdicts);
+  Agenda& agenda = cluster.agenda();
+  Clients clients(cluster, {});
   clients.prefer({{1}});
   cluster.start({1});
   cluster.simulation().pause({1}, std::chrono::seconds(1000));  // it does nothing
@@ -316,16 +315,15 @@ TEST_CASE("iL2: a request that never completes is flagged even if its client sto
 TEST_CASE("iX1: a second completion of a request is flagged") {
   const Service service = text_service();
   const Settings settings = settings_of(1, short_runs());
-  Cluster cluster(service, settings);
-  Agenda agenda(cluster.simulation());
-  Clients clients(service, cluster, agenda, settings, {});
-  std::vector<std::string> told;
-  clients.on_broken = [&](std::string sentence) { told.push_back(std::move(sentence)); };
+  Verdicts verdicts;
+  Cluster cluster(service, settings, verdicts);
+  Agenda& agenda = cluster.agenda();
+  Clients clients(cluster, {});
   clients.begin();
   for (const NodeId id : cluster.ids()) cluster.start(id);
   agenda.run_to(TimePoint(std::chrono::seconds(5)));
   CHECK(clients.completed() > 0);
-  CHECK(told.empty());
+  CHECK(!verdicts.has_violation());
   clients.on_answer(1, {}, {});
-  CHECK(told == std::vector<std::string>{"operation 1 completed twice, or after its node had crashed"});
+  CHECK(verdicts.first().value().sentence == "operation 1 completed twice, or after its node had crashed");
 }

@@ -1,6 +1,6 @@
-#include "run/shrink.hpp"
 #include "run/trial.hpp"
 #include "support/catch.hpp"
+#include "support/counter.hpp"
 
 #include <libraft/error.hpp>
 #include <libraft/storage/memory_storage.hpp>
@@ -141,19 +141,18 @@ TEST_CASE("requests complete after their clients stopped waiting and some comman
   settings.clients.patience = latency_of(settings) / 4;
   settings.clients.again_ppm = 1000000;
   settings.clients.index_ppm = 200000;
-  Cluster cluster(service, settings);
-  Agenda agenda(cluster.simulation());
+  Verdicts verdicts;
+  Cluster cluster(service, settings, verdicts);
+  Agenda& agenda = cluster.agenda();
   Diary diary;
-  Clients clients(service, cluster, agenda, settings, {&diary});
-  std::string told;
-  clients.on_broken = [&](const std::string& sentence) { told = sentence; };
+  Clients clients(cluster, {&diary});
   for (const NodeId id : cluster.ids()) cluster.start(id);
   clients.begin();
   agenda.run_to(TimePoint(std::chrono::seconds(30)));
   clients.stop();
   agenda.run_to(agenda.now() + 2 * settings.clients.timeout);
 
-  CHECK(told.empty());
+  CHECK(!verdicts.has_violation());
   CHECK(clients.requests_open() == 0);
   CHECK(clients.oldest_at({cluster.ids().begin(), cluster.ids().end()}) == kNever);
   const auto is_once = [](const auto& entry) { return entry.second == 1; };
@@ -367,4 +366,20 @@ TEST_CASE("a recorded run has a trace and a timeline") {
   CHECK(record.html.find("@data@") == std::string::npos);
   CHECK(record.trace.find("client 1 -> n") != std::string::npos);
   CHECK(record.trace.find("client 1 <- #") != std::string::npos);
+}
+
+TEST_CASE("a cluster that sleeps while all clocks step stamps its next command with the new time") {
+  Service service;
+  service.machine = [] { return std::make_unique<test::Counter>(); };
+  service.command = [](Random& /*random*/, std::uint64_t /*number*/) { return Bytes("up"); };
+  service.stamps_commands = Stamps::always;
+  SimulateOptions options;
+  options.seeds = 4;
+  options.jobs = 1;
+  options.seconds = 1;
+  options.faults = {"clock.wall", "options.sleep"};
+  const SimulateReport report = simulate(service, options);
+  INFO(to_text(report));
+  CHECK(report.violations.empty());
+  CHECK(report.effects.contains("clock.step_in_sleep"));
 }

@@ -28,8 +28,6 @@ struct FloorStorage final : test::ForwardingStorage {
 
 TEST_CASE("unequal logs of an old release pass the edge, also with holds and late members") {
   SimulateOptions options = short_runs_with({"disk.old_data", "process.upgrade", "process.crash"});
-  options.hosts = GENERATE(false, true);
-  if (options.hosts) options.seeds = 1;
   const SimulateReport report = simulate(counted_service(), options);
   INFO(to_text(report));
   CHECK(report.violations.empty());

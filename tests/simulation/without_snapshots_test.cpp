@@ -35,7 +35,8 @@ TEST_CASE("a service without snapshots passes the simulation") {
   INFO(to_text(report));
   CHECK(report.violations.empty());
   CHECK(report.requests > 0);
-  CHECK_FALSE(report.marks.contains("snapshot_restored"));  // or a long search would miss it
+  // A long search would miss that mark. On hosts, the placement group reaches it.
+  CHECK((options.hosts || !report.marks.contains("snapshot_restored")));
 
   options.hosts = true;
   options.placement = true;

@@ -107,7 +107,6 @@ TEST_CASE("a linearizable history has no violation") {
   desk.done(desk.read("y"), 4, "none");
   desk.done(desk.read("x", false), 2, "1");
   CHECK(desk.verdict().empty());
-  CHECK(desk.clients.reads_not_judged() == 0);
   CHECK(desk.clients.writes_done() == 3);
   CHECK(desk.clients.reads_done() == 4);
   CHECK(desk.stage.ledger.marks.count(CheckMark::stale_read) == 1);
@@ -362,7 +361,7 @@ struct LastCommand final : StateMachine {
 
 TEST_CASE("any state machine can be its own model") {
   Desk desk;
-  testkit::ReplayModel model(std::make_unique<LastCommand>());
+  testkit::ReplayModel model([](FileSystem&) { return std::make_unique<LastCommand>(); });
   ClientCheck clients(desk.stage.ledger, &model);
   const auto apply = [&](std::uint64_t index, const std::string& command, const std::string& reply) {
     desk.apply(index, command, reply);
@@ -388,19 +387,18 @@ TEST_CASE("any state machine can be its own model") {
     done(slow, 2, "a");
     clients.finish();
     CHECK(desk.stage.verdict().empty());
-    CHECK(clients.reads_not_judged() == 0);
   }
   SECTION("the answer is compared with that older state") {
     done(slow, 2, "b");
     clients.finish();
     CHECK(desk.stage.verdict() == "iR2");
   }
-  SECTION("a stale read that completes too late is not checked") {
+  SECTION("a stale read of a state that the model has passed is compared with a replay") {
+    const bool is_right = GENERATE(true, false);
     done(slow, 3, "b");
-    done(stale, 2, "whatever");
+    done(stale, 2, is_right ? "a" : "b");
     clients.finish();
-    CHECK(desk.stage.verdict().empty());
-    CHECK(clients.reads_not_judged() == 1);
+    CHECK(desk.stage.verdict() == (is_right ? "" : "iR2"));
   }
   SECTION("a model that throws is a violation") {
     done(slow, 2, "a");

@@ -74,7 +74,7 @@ class Run {
   Run(std::uint64_t seed, Machine machine, Flaw flaw = Flaw::none)
       : nodes_(seed % 2 == 0 ? 3 : 5),
         random_(seed),
-        model_(std::make_unique<Map>()),
+        model_([](FileSystem&) { return std::make_unique<Map>(); }),
         view_([this](NodeId id) { return simulation_.disk(id); },
               [](FileSystem& files, NodeId) { return whole_file_storage(files); }),
         checks_({&model_, &view_, 64, 1000000, false}),

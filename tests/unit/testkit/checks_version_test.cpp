@@ -20,7 +20,7 @@ class SilentCluster {
     start.versions = {{kNewestClusterVersion, 0}, kNewestClusterVersion};
     last_ = version == kUnsetClusterVersion ? 0 : 1;
     start.recovered.configurations = {{{{last_}, {last_}}, members(version)}};
-    check_.on_core_started(kOne, start);
+    check_.on_core_started(kOne, {}, start, {});
   }
 
   /// These return the broken rule, or an empty string.

@@ -2,7 +2,6 @@
 
 #include "checks/text.hpp"
 #include "core/snapshotting.hpp"
-#include "core/state.hpp"
 #include "node/inspection.hpp"
 #include "node/sender.hpp"
 
@@ -96,14 +95,12 @@ void BoundsCheck::judge_apply(NodeId node, const core::State& state) {
   const base::CoreSettings& options = state.options;
   const LogIndex restored = state.snapshots.newest ? state.snapshots.newest->last.index : LogIndex{};
   const std::uint64_t entries = applying.handed_out.value - applying.applied.value;
-  if (applying.applied >= restored && entries > 2 * options.apply_entries_max) {
+  if (applying.applied >= restored && entries > 2 * options.apply_entries_max)
     report("iB1", node, fmt::format("{} entries wait for the state machine", entries));
-  }
   // The core hands out another batch while less than two batches wait, and a batch has at least one entry.
   const std::size_t bytes_max = 3 * options.apply_bytes_max + entry_bytes_max(options);
-  if (applying.unapplied.bytes() > bytes_max) {
+  if (applying.unapplied.bytes() > bytes_max)
     report("iB1", node, fmt::format("{} bytes wait for the state machine", applying.unapplied.bytes()));
-  }
 }
 
 void BoundsCheck::judge_leader(NodeId node, const core::State& state) {
@@ -114,21 +111,17 @@ void BoundsCheck::judge_leader(NodeId node, const core::State& state) {
   const auto* leader = std::get_if<core::Leader>(&state.role);
   if (leader == nullptr) return;
   const base::CoreSettings& options = state.options;
-  if (leader->proposals.bytes() > options.uncommitted_bytes_max && leader->proposals.count() > 1) {
+  if (leader->proposals.bytes() > options.uncommitted_bytes_max && leader->proposals.count() > 1)
     report("iB1", node, fmt::format("{} bytes are proposed but not applied", leader->proposals.bytes()));
-  }
-  if (leader->reads.size() > options.reads_waiting_max) {
+  if (leader->reads.size() > options.reads_waiting_max)
     report("iB1", node, fmt::format("{} reads wait", leader->reads.size()));
-  }
-  if (leader->changes.size() > options.reads_waiting_max) {
+  if (leader->changes.size() > options.reads_waiting_max)
     report("iB1", node, fmt::format("{} changes of members wait", leader->changes.size()));
-  }
   const std::size_t bytes_max = options.in_flight_bytes_max + options.append_bytes_max + entry_bytes_max(options);
   for (const auto& [id, progress] : leader->followers) {
     const core::InflightWindow* window = progress.window();
-    if (window == nullptr || (window->size() <= options.in_flight_messages_max && window->bytes() <= bytes_max)) {
+    if (window == nullptr || (window->size() <= options.in_flight_messages_max && window->bytes() <= bytes_max))
       continue;
-    }
     report(
         "iB1", node,
         fmt::format("{} messages with {} bytes are in flight to node {}", window->size(), window->bytes(), id.value));
@@ -175,12 +168,10 @@ void BoundsCheck::judge_requests(NodeId node, const base::NodeSettings& options,
   const std::size_t items_max = options.inbox_messages_max;
   judge(node, "messages were in the inbox", gauges.messages.count, items_max);
   judge(node, "requests were in the inbox", gauges.requests.count, items_max);
-  if (gauges.messages.count > 1) {
+  if (gauges.messages.count > 1)
     judge(node, "bytes of messages were in the inbox", gauges.messages.bytes, options.inbox_bytes_max);
-  }
-  if (gauges.requests.count > 1) {
+  if (gauges.requests.count > 1)
     judge(node, "bytes of requests were in the inbox", gauges.requests.bytes, options.inbox_bytes_max);
-  }
   judge(node, "requests wait", gauges.requests_waiting, items_max + kTransfersMax);
 }
 
@@ -207,9 +198,7 @@ void BoundsCheck::judge_storage(NodeId node, const base::NodeSettings& options, 
 void BoundsCheck::judge_machine(NodeId node, const base::NodeSettings& options, const node::Gauges& gauges) {
   const base::CoreSettings core{options.core, options};
   judge(node, "entries are at the state machine", gauges.apply.count, core.apply_entries_max);
-  if (gauges.apply.count > 1) {
-    judge(node, "bytes are at the state machine", gauges.apply.bytes, core.apply_bytes_max);
-  }
+  if (gauges.apply.count > 1) judge(node, "bytes are at the state machine", gauges.apply.bytes, core.apply_bytes_max);
   judge(node, "entries are queued for the state machine", gauges.unapplied.count, 2 * core.apply_entries_max);
   judge(node, "bytes are queued for the state machine", gauges.unapplied.bytes,
         3 * core.apply_bytes_max + entry_bytes_max(core));
@@ -299,13 +288,11 @@ void BoundsCheck::on_sent(const Message& message) {
     for (const Entry& entry : append->entries) bytes += charged_bytes(entry);
     const bool is_too_much = append->entries.size() > options.append_entries_max ||
                              (append->entries.size() > 1 && bytes > options.append_bytes_max);
-    if (is_too_much) {
+    if (is_too_much)
       report("iB5", from, fmt::format("an AppendEntries has {} entries with {} bytes", append->entries.size(), bytes));
-    }
   } else if (const auto* chunk = std::get_if<InstallSnapshot>(&message.body)) {
-    if (chunk->data.size() > options.snapshot_chunk_bytes) {
+    if (chunk->data.size() > options.snapshot_chunk_bytes)
       report("iB5", from, fmt::format("a snapshot chunk has {} bytes", chunk->data.size()));
-    }
   }
 }
 

@@ -10,22 +10,20 @@
 
 #include "checks/ledger.hpp"
 #include "core/state.hpp"
-#include "simulation/watcher.hpp"
 
 #include <libraft/options.hpp>
 
 #include <deque>
 #include <map>
 #include <set>
-#include <string>
 
 namespace libraft::testkit {
 
-class BoundsCheck final : public Watcher {
+class BoundsCheck final : public Check {
  public:
   /// `events_per_second_max` bounds the steps and messages of all nodes in a second of virtual time.
   BoundsCheck(Ledger& ledger, std::uint64_t events_per_second_max)
-      : ledger_(ledger), events_per_second_max_(events_per_second_max) {}
+      : Check(ledger), events_per_second_max_(events_per_second_max) {}
 
   void on_time(TimePoint now) override;
   void on_started(NodeId node, std::uint64_t life) override;
@@ -53,11 +51,7 @@ class BoundsCheck final : public Watcher {
   [[nodiscard]] std::size_t entry_bytes_max(const CoreOptions& options) const;
   void judge(NodeId node, std::string_view what, std::size_t value, std::size_t max);
   void count();
-  void report(std::string_view invariant, NodeId node, std::string sentence) {
-    ledger_.verdicts.report(invariant, node, std::move(sentence));
-  }
 
-  Ledger& ledger_;
   const std::uint64_t events_per_second_max_;
   TimePoint now_;
   /// When a node has asked for pre-votes for a term, in the last election timeout.

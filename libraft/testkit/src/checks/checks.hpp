@@ -23,10 +23,10 @@
 #include "checks/version_check.hpp"
 #include "core/marks.hpp"
 #include "node/inspection.hpp"
+#include "simulation/simulation_watchers.hpp"
 
 #include <libraft/export.hpp>
 
-#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -55,7 +55,7 @@ struct CheckOptions {
 /// The name of a mark, and how often it was hit.
 using MarkCount = std::pair<std::string_view, std::uint64_t>;
 
-class LIBRAFT_EXPORT Checks final : public Watcher {
+class LIBRAFT_EXPORT Checks final : public Relay<Checks> {
  public:
   explicit Checks(const CheckOptions& options);
 
@@ -94,48 +94,22 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   /// there may be two clusters.
   [[nodiscard]] Watcher& mark_counter() { return mark_counter_; }
 
+  // These events need more than the relay.
   void on_time(TimePoint now) override;
   void on_started(NodeId node, std::uint64_t life) override;
-  void on_recovered(NodeId node, const std::optional<RecoveredState>& state) override;
-  void on_core_started(NodeId node, const CoreOptions& options, const CoreStart& start,
-                       const CoreStatus& status) override;
   void on_core_ended(NodeId node) override;
-  void on_core_step(NodeId node, const node::CoreStep& step) override;
   void on_stepped(NodeId node, const Core& core) override;
   void on_gauges(NodeId node, const base::NodeSettings& options, const node::Gauges& gauges) override;
-  void on_settled_leadership(NodeId node, Term term) override { leaderships_.on_settled_leadership(node, term); }
   void on_failed(NodeId node, const Failure& failure) override;
-  void on_stopped(NodeId node) override;
-  void on_crashed(NodeId node) override;
-  void on_written(NodeId node, const WriteBatch& batch, std::error_code error) override;
-  void on_published(NodeId node, const SnapshotMeta& meta, const WriteBatch& batch, std::error_code error) override;
-  void on_entries_lost(NodeId node, LogIndex first) override;
-  void on_measured(NodeId node) override { space_.on_measured(node); }
-  void on_host_usage(NodeId node, std::uint64_t mean_bytes) override { space_.on_host_usage(node, mean_bytes); }
-  void on_sealed(NodeId node) override { repairs_.on_sealed(node); }
-  void on_damaged(NodeId node) override { repairs_.on_damaged(node); }
-  void on_garbled(NodeId node) override { repairs_.on_garbled(node); }
-  void on_salvaged(NodeId node, const Damage& damage) override;
-  void on_rebuilt(NodeId node, const Rebuilt& contents, std::error_code error) override;
-  void on_folder_deleted(NodeId node) override { repairs_.on_folder_deleted(node); }
-  void on_disk_lost(NodeId node) override;
-  void on_disk_swapped(NodeId node) override;
-  void on_disk_restored(NodeId node) override;
-  void on_batch(NodeId node, const ApplyBatch& batch) override;
-  void on_applied(NodeId node, LogId id, const Bytes& command, const Bytes& reply) override;
   void on_batch_interrupted(NodeId node, const ApplyBatch& batch) override;
-  void on_opened_lazily(NodeId node) override { disks_.on_opened_lazily(node); }
-  void on_verified(NodeId node) override { disks_.on_verified(node); }
-  void on_state_found(NodeId node, LogIndex durable) override {
-    safety_.on_state_found(node, durable);
-    sessions_.on_state_found(node, durable);
-    states_.on_state_found(node, durable);
+
+  /// RepairCheck and DiskCheck come first, because the other checks use their results.
+  void each(const auto& call) {
+    [&call](auto&... check) { (call(check), ...); }(repairs_, disks_, safety_, promises_, versions_, sessions_,
+                                                    clients_, bounds_, liveness_, leaderships_, serving_, states_,
+                                                    sleep_, space_);
+    if (has_specification_) call(refinement_);
   }
-  void on_capture(NodeId node) override { states_.on_capture(node); }
-  void on_restored(NodeId node, const SnapshotMeta& meta) override;
-  void on_sent(const Message& message) override;
-  void on_invoked(const Operation& operation) override;
-  void on_ended(const Operation& operation, const Outcome& outcome) override;
 
  private:
   struct MarkCounter final : Watcher {
@@ -148,29 +122,28 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   };
 
   void keep_marks(NodeId node);
-  void keep_core_marks(NodeId node);
 
   Ledger ledger_;
   RepairCheck repairs_;
-  DiskCheck disks_;
-  SafetyCheck safety_;
+  DiskCheck disks_{ledger_};
+  SafetyCheck safety_{ledger_};
   PromiseCheck promises_;
   ClientCheck clients_;
   BoundsCheck bounds_;
-  LivenessCheck liveness_;
-  RefinementCheck refinement_;
-  VersionCheck versions_;
-  SessionCheck sessions_;
-  LeadershipCheck leaderships_;
-  ServingCheck serving_;
+  LivenessCheck liveness_{ledger_};
+  RefinementCheck refinement_{ledger_};
+  VersionCheck versions_{ledger_};
+  SessionCheck sessions_{ledger_};
+  LeadershipCheck leaderships_{ledger_};
+  ServingCheck serving_{ledger_};
   StateCheck states_;
-  SleepCheck sleep_;
-  SpaceCheck space_;
+  SleepCheck sleep_{ledger_};
+  SpaceCheck space_{ledger_};
   const bool has_specification_;
   const std::function<bool(NodeId, const Failure&)> is_state_disk_to_blame_;
-  // The marks of running nodes, and the sums of ended ones.
+  // The marks of the latest cores and nodes, and the sums of the earlier ones.
   std::map<NodeId, core::Marks> marks_;
-  std::array<std::uint64_t, core::kMarkCount> kept_marks_{};
+  core::Marks kept_marks_;
   std::map<NodeId, node::Marks> node_marks_;
   node::Marks kept_node_marks_;
   MarkCounter mark_counter_{*this};

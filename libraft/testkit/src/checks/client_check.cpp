@@ -30,9 +30,8 @@ void ClientCheck::on_invoked(const Operation& operation) {
 
 void ClientCheck::on_ended(const Operation& operation, const Outcome& outcome) {
   const auto found = std::find_if(open_.begin(), open_.end(), [&](const Open& o) { return o.id == operation.id; });
-  if (found == open_.end()) {
+  if (found == open_.end())
     return report("iX1", operation.at, fmt::format("operation {} completed twice, or never began", operation.id));
-  }
   const Open open = *found;
   open_.erase(found);
   ++moments_;
@@ -63,9 +62,8 @@ void ClientCheck::judge_write(const Open& open, NodeId node, const Applied& appl
                   fmt::format("operation {} succeeded as entry {}, which is {}", open.id, text(id),
                               is_committed ? "another command" : "not committed"));
   }
-  if (at->reply != content_hash(applied.reply.view())) {
+  if (at->reply != content_hash(applied.reply.view()))
     report("iR2", node, fmt::format("the reply to operation {} is not the reply to entry {}", open.id, text(id)));
-  }
   if (id.index <= open.floor && !open.is_repeat) {
     report("iR1", node,
            fmt::format("operation {} succeeded as entry {}, but entry {} was acknowledged before the operation began",
@@ -73,9 +71,8 @@ void ClientCheck::judge_write(const Open& open, NodeId node, const Applied& appl
   }
   const std::uint64_t place = id.index.value - history.unknown().value - 1;
   if (acknowledged_.size() <= place) acknowledged_.resize(place + 1);
-  if (acknowledged_[place] && !open.has_session) {
+  if (acknowledged_[place] && !open.has_session)
     report("iX1", node, fmt::format("two operations succeeded as entry {}", id.index.value));
-  }
   acknowledged_[place] = true;
   const auto possible = history.possible_configurations();
   const bool is_durable = std::any_of(possible.begin(), possible.end(), [&](const Configuration* members) {
@@ -186,12 +183,6 @@ void ClientCheck::judge_hint(NodeId node, const Core& core) {
                      state.term.value));
 }
 
-TimePoint ClientCheck::oldest_open() const {
-  TimePoint oldest = kNever;
-  for (const Open& open : open_) oldest = std::min(oldest, open.since);
-  return oldest;
-}
-
 // The model. It applies commands late, because a read in flight may need an older state.
 
 void ClientCheck::on_batch(NodeId node, const ApplyBatch& batch) {
@@ -235,7 +226,7 @@ void ClientCheck::catch_up() {
   std::size_t asked = 0;
   while (asked < reads_.size() && reads_[asked].index <= limit) {
     feed_model(reads_[asked].index);
-    ask_model(reads_[asked]);
+    model_->has_passed(reads_[asked].index) ? old_reads_.push_back(reads_[asked]) : ask_model(reads_[asked]);
     ++asked;
   }
   reads_.erase(reads_.begin(), reads_.begin() + static_cast<std::ptrdiff_t>(asked));
@@ -245,12 +236,10 @@ void ClientCheck::catch_up() {
 void ClientCheck::finish() {
   if (model_ == nullptr) return;
   open_.clear();
-  for (const Read& read : reads_) {
-    feed_model(read.index);
-    ask_model(read);
-  }
-  reads_.clear();
   feed_model(queued_);
+  old_reads_.append_range(std::exchange(reads_, {}));
+  std::ranges::stable_sort(old_reads_, {}, &Read::index);
+  for (const Read& read : std::exchange(old_reads_, {})) ask_model(read);
 }
 
 void ClientCheck::feed_model(LogIndex upto) {
@@ -265,9 +254,8 @@ void ClientCheck::feed_model(LogIndex upto) {
       if (const LogHistory::Made* const made = ledger_.history.find(command.id)) model_->use_time(made->time);
       const Bytes reply = model_->apply(command.id, command.bytes);
       const LogHistory::AppliedAt* at = ledger_.history.find_applied(command.id.index);
-      if (at != nullptr && at->reply != content_hash(reply.view())) {
+      if (at != nullptr && at->reply != content_hash(reply.view()))
         report("iR2", {}, fmt::format("the reply to entry {} differs from the reply of the model", text(command.id)));
-      }
     } catch (const std::exception& exception) {
       report("iR2", {},
              fmt::format("the model threw an exception at entry {}: {}", text(command.id), exception.what()));
@@ -278,9 +266,7 @@ void ClientCheck::feed_model(LogIndex upto) {
 void ClientCheck::ask_model(const Read& read) {
   try {
     const auto answer = model_->query(read.index, read.query);
-    if (!answer) {
-      ++reads_not_judged_;
-    } else if (!*answer || (**answer).view() != read.answer.view()) {
+    if (!answer || answer->view() != read.answer.view()) {
       report("iR2", read.node,
              fmt::format("the answer to a read after entry {} differs from the answer of the model", read.index.value));
     }

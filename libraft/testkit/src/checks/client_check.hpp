@@ -13,7 +13,6 @@
 
 #include "checks/ledger.hpp"
 #include "checks/model.hpp"
-#include "simulation/watcher.hpp"
 
 #include <cstdint>
 #include <deque>
@@ -24,10 +23,10 @@
 
 namespace libraft::testkit {
 
-class ClientCheck final : public Watcher {
+class ClientCheck final : public Check {
  public:
   /// If `model` is null, replies are only compared between nodes.
-  ClientCheck(Ledger& ledger, Model* model) : ledger_(ledger), model_(model) {}
+  ClientCheck(Ledger& ledger, Model* model) : Check(ledger), model_(model) {}
 
   void on_stepped(NodeId node, const Core& core) override;
   void on_batch(NodeId node, const ApplyBatch& batch) override;
@@ -42,12 +41,8 @@ class ClientCheck final : public Watcher {
 
   /// The number of operations that have not completed.
   [[nodiscard]] std::size_t open() const { return open_.size(); }
-  /// The time when the oldest open operation began. kNever: there is none.
-  [[nodiscard]] TimePoint oldest_open() const;
   [[nodiscard]] std::uint64_t writes_done() const { return writes_done_; }
   [[nodiscard]] std::uint64_t reads_done() const { return reads_done_; }
-  /// Reads that the model could not check.
-  [[nodiscard]] std::uint64_t reads_not_judged() const { return reads_not_judged_; }
 
  private:
   struct Open {
@@ -94,11 +89,7 @@ class ClientCheck final : public Watcher {
   void feed_model(LogIndex upto);
   void ask_model(const Read& read);
   [[nodiscard]] LogIndex horizon() const;
-  void report(std::string_view invariant, NodeId node, std::string sentence) {
-    ledger_.verdicts.report(invariant, node, std::move(sentence));
-  }
 
-  Ledger& ledger_;
   Model* model_;
   std::vector<Open> open_;
   std::uint64_t last_id_ = 0;
@@ -112,9 +103,9 @@ class ClientCheck final : public Watcher {
   LogIndex queued_;                               // the index of the last command that was added to commands_
   std::uint32_t queued_version_ = 0;              // of the state machine, at queued_
   std::vector<Read> reads_;                       // to be compared with the model, ascending by index
+  std::vector<Read> old_reads_;  // of states that the model has passed; one replay at the end serves all
   std::uint64_t writes_done_ = 0;
   std::uint64_t reads_done_ = 0;
-  std::uint64_t reads_not_judged_ = 0;
 };
 
 }  // namespace libraft::testkit

@@ -31,9 +31,7 @@ void DiskCheck::on_published(NodeId node, const SnapshotMeta& meta, const WriteB
   } else if (error) {
     if (error != make_error_code(errc::snapshot_stale)) ledger_.marks.hit(CheckMark::write_failed);
   } else {
-    if (!ledger_.history.add_snapshot(meta)) {
-      report("iS7", node, different_snapshot(meta.last.index));
-    }
+    if (!ledger_.history.add_snapshot(meta)) report("iS7", node, different_snapshot(meta.last.index));
     disk.snapshot = meta.last;
     take(node, disk, batch);
   }
@@ -107,9 +105,8 @@ void DiskCheck::take_start(NodeId node, DiskShadow& disk, LogId start) {
 void DiskCheck::take_entries(NodeId node, DiskShadow& disk, const EntryRange& entries) {
   for (const Entry& entry : entries) {
     const LogId before = disk.log.last();
-    if (!disk.log.append(entry.id)) {
+    if (!disk.log.append(entry.id))
       return report("iS8", node, fmt::format("entry {} is written after entry {}", text(entry.id), text(before)));
-    }
     bool is_new = false;
     if (!ledger_.history.add(before, entry, is_new)) {
       return report(
@@ -208,9 +205,8 @@ void DiskCheck::judge_hard_state(NodeId node, const DiskShadow& disk, const Hard
 
 void DiskCheck::judge_log(NodeId node, const DiskShadow& disk, const TermLog& found, LogIndex covered) {
   for (const LogId& run : found.runs()) {
-    if (run.index > ledger_.history.unknown() && ledger_.history.find(run) == nullptr) {
+    if (run.index > ledger_.history.unknown() && ledger_.history.find(run) == nullptr)
       report("iS3", node, fmt::format("the storage recovered entry {}, which nobody wrote", text(run)));
-    }
   }
   // A write in flight may have removed entries that the core had already replaced. All others must exist.
   const LogIndex due = std::min(disk.log.last().index, disk.kept_upto);
@@ -223,9 +219,8 @@ void DiskCheck::judge_log(NodeId node, const DiskShadow& disk, const TermLog& fo
                        due.value, agreed.value));
   }
   const auto term = due.value == 0 ? std::nullopt : disk.log.term_at(due);
-  if (is_replaced && term && found.start().index < due) {
+  if (is_replaced && term && found.start().index < due)
     report("iS9", node, fmt::format("entry {} was durable, but is lost", text({due, *term})));
-  }
 }
 
 void DiskCheck::judge_snapshot(NodeId node, const DiskShadow& disk, const RecoveredState& found) {
@@ -240,17 +235,14 @@ void DiskCheck::judge_snapshot(NodeId node, const DiskShadow& disk, const Recove
            fmt::format("the log starts after entry {}, but the recovered snapshot ends at entry {}",
                        found.start.index.value, snapshot.index.value));
   }
-  if (found.snapshot && !ledger_.history.add_snapshot(*found.snapshot)) {
+  if (found.snapshot && !ledger_.history.add_snapshot(*found.snapshot))
     report("iS7", node, different_snapshot(snapshot.index));
-  }
 }
 
 void DiskCheck::mark_recovery(NodeId node, const DiskShadow& disk, const RecoveredState& found) {
   const TermLog log(found.start, found.term_runs);
   if (found.hard_state != disk.hard_state) ledger_.marks.hit(CheckMark::crash_kept_hard_state);
-  if (found.snapshot && !log.covers(found.snapshot->last)) {
-    ledger_.marks.hit(CheckMark::crash_between_publish_and_cut);
-  }
+  if (found.snapshot && !log.covers(found.snapshot->last)) ledger_.marks.hit(CheckMark::crash_between_publish_and_cut);
   const auto memory = ledger_.memories.find(node);
   if (memory == ledger_.memories.end() || memory->second.log == disk.log) return;
   if (log == memory->second.log) {

@@ -7,16 +7,14 @@
 #pragma once
 
 #include "checks/ledger.hpp"
-#include "simulation/watcher.hpp"
 
 #include <set>
-#include <string>
 
 namespace libraft::testkit {
 
-class DiskCheck final : public Watcher {
+class DiskCheck final : public Check {
  public:
-  explicit DiskCheck(Ledger& ledger) : ledger_(ledger) {}
+  using Check::Check;
 
   void on_recovered(NodeId node, const std::optional<RecoveredState>& state) override;
   void on_opened_lazily(NodeId node) override;
@@ -41,11 +39,7 @@ class DiskCheck final : public Watcher {
   void judge_log(NodeId node, const DiskShadow& disk, const TermLog& found, LogIndex covered);
   void judge_snapshot(NodeId node, const DiskShadow& disk, const RecoveredState& found);
   void mark_recovery(NodeId node, const DiskShadow& disk, const RecoveredState& found);
-  void report(std::string_view invariant, NodeId node, std::string sentence) {
-    ledger_.verdicts.report(invariant, node, std::move(sentence));
-  }
 
-  Ledger& ledger_;
   std::set<NodeId> full_;  // nodes whose last write found no space
 };
 

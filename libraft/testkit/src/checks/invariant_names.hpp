@@ -121,6 +121,8 @@ inline constexpr auto kInvariantNames = std::to_array<InvariantName>({
     {"iM16", "no second placement"},
     {"iM17", "last copy is not discarded"},
     {"iM19", "copied hosts call no original"},
+    {"iM20", "groups have their asked size"},
+    {"iM21", "rebalances end only when balanced"},
     {"iB1", "bounded queues"},
     {"iB3", "bounded log size"},
     {"iB5", "bounded message size"},

@@ -7,6 +7,7 @@
 #include "checks/log_history.hpp"
 #include "checks/term_log.hpp"
 #include "checks/verdicts.hpp"
+#include "simulation/watcher.hpp"
 
 #include <libraft/configuration.hpp>
 #include <libraft/storage.hpp>
@@ -18,6 +19,9 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 namespace libraft::testkit {
@@ -126,6 +130,19 @@ struct Ledger {
   /// is committed, a quorum of the recorded disks stays, and no node without the committed entries can win an election
   /// because the new disk has forgotten its vote. The nodes in `told` have NodeOptions::cluster_exists.
   [[nodiscard]] bool can_lose_disk(NodeId node, const std::set<NodeId>& told = {}) const;
+};
+
+/// Checks some rules, and reports to the ledger.
+class Check : public Watcher {
+ public:
+  explicit Check(Ledger& ledger) : ledger_(ledger) {}
+
+ protected:
+  void report(std::string_view invariant, NodeId node, std::string sentence) const {
+    ledger_.verdicts.report(invariant, node, std::move(sentence));
+  }
+
+  Ledger& ledger_;
 };
 
 }  // namespace libraft::testkit

@@ -7,7 +7,6 @@
 #include <iterator>
 
 namespace libraft::testkit {
-
 namespace {
 
 constexpr int kLeaderTimeouts = 10;
@@ -73,14 +72,6 @@ void LivenessCheck::on_stepped(NodeId node, const Core& core) {
   if (!is_healed && state.preference.taken_over_in == state.term) handed_to_broken_.insert(state.term);
 }
 
-void LivenessCheck::on_started(NodeId node, std::uint64_t) {
-  failed_.erase(node);
-}
-
-void LivenessCheck::on_failed(NodeId node, const Failure&) {
-  failed_.insert(node);
-}
-
 void LivenessCheck::on_crashed(NodeId node) {
   if (std::find(healed_.begin(), healed_.end(), node) != healed_.end()) ++crashes_;
 }
@@ -126,22 +117,19 @@ bool LivenessCheck::is_leader_overdue() const {
 
 bool LivenessCheck::judge_leader() {
   if (has_leader()) return true;
-  if (is_late(kLeaderTimeouts)) ledger_.verdicts.report("iL1", {}, "the healed nodes did not elect a leader in time");
+  if (is_late(kLeaderTimeouts)) report("iL1", {}, "the healed nodes did not elect a leader in time");
   return false;
 }
 
 bool LivenessCheck::judge_operations(TimePoint oldest, Duration allowance) {
   if (oldest > begun_) return true;
-  if (is_late(kOperationTimeouts, allowance))
-    ledger_.verdicts.report("iL2", {}, "a waiting operation did not complete in time");
+  if (is_late(kOperationTimeouts, allowance)) report("iL2", {}, "a waiting operation did not complete in time");
   return false;
 }
 
 bool LivenessCheck::judge_even(Duration allowance) {
   if (is_even()) return true;
-  if (is_late(kEvenTimeouts, allowance)) {
-    ledger_.verdicts.report("iL3", {}, "the healed nodes did not reach the same state in time");
-  }
+  if (is_late(kEvenTimeouts, allowance)) report("iL3", {}, "the healed nodes did not reach the same state in time");
   return false;
 }
 
@@ -161,9 +149,9 @@ bool LivenessCheck::judge_change(bool is_done, Duration allowance) {
   const bool have_disks = std::all_of(members.voters.begin(), members.voters.end(), is_recorded);
   if (is_done && have_disks && !members.goal && members.outgoing_voters.empty()) return true;
   if (is_late(kMembersTimeouts, allowance)) {
-    ledger_.verdicts.report("iL4", {},
-                            have_disks ? "a change of members did not complete in time"
-                                       : "a new disk did not take the place of a lost one in time");
+    report("iL4", {},
+           have_disks ? "a change of members did not complete in time"
+                      : "a new disk did not take the place of a lost one in time");
   }
   return false;
 }
@@ -171,18 +159,15 @@ bool LivenessCheck::judge_change(bool is_done, Duration allowance) {
 bool LivenessCheck::judge_floor(Duration allowance) {
   const std::uint32_t version = ledger_.history.committed_configuration().value.versions.cluster;
   if (version >= kOldestClusterVersion) return true;
-  if (is_late(kMembersTimeouts, allowance)) {
-    ledger_.verdicts.report("iL19", {},
-                            fmt::format("a quorum is healed, and the cluster stays at version {}", version));
-  }
+  if (is_late(kMembersTimeouts, allowance))
+    report("iL19", {}, fmt::format("a quorum is healed, and the cluster stays at version {}", version));
   return false;
 }
 
 bool LivenessCheck::judge_versions(const Versions& newest, Duration allowance) {
   if (ledger_.history.committed_configuration().value.versions == newest) return true;
-  if (is_late(kMembersTimeouts, allowance)) {
-    ledger_.verdicts.report("iL10", {}, "all members have the newest release, and the versions did not rise in time");
-  }
+  if (is_late(kMembersTimeouts, allowance))
+    report("iL10", {}, "all members have the newest release, and the versions did not rise in time");
   return false;
 }
 
@@ -193,9 +178,8 @@ bool LivenessCheck::judge_removed() {
     return is_recent && !ledger_.is_member(campaign.first) && knows_member(campaign.first);
   });
   if (found == last_campaign_.end()) return true;
-  if (is_late(kRemovedTimeouts)) {
-    ledger_.verdicts.report("iL9", found->first, "the node still campaigns, although the cluster has removed it");
-  }
+  if (is_late(kRemovedTimeouts))
+    report("iL9", found->first, "the node still campaigns, although the cluster has removed it");
   return false;
 }
 
@@ -208,10 +192,9 @@ bool LivenessCheck::judge_elections() {
   const std::size_t elections_max = kElections + crashes_ + 2 * handovers;
   const std::string healed = fmt::format("among {} healed nodes with {} crashes", healed_.size(), crashes_);
   if (elected_.size() > elections_max) {
-    ledger_.verdicts.report("iL6", {}, fmt::format("{} leaders were elected {}", elected_.size(), healed));
+    report("iL6", {}, fmt::format("{} leaders were elected {}", elected_.size(), healed));
   } else if (campaigned_.size() > elections_max * kAttemptsPerElection) {
-    ledger_.verdicts.report("iL6", {},
-                            fmt::format("candidates asked for votes in {} terms {}", campaigned_.size(), healed));
+    report("iL6", {}, fmt::format("candidates asked for votes in {} terms {}", campaigned_.size(), healed));
   } else {
     return true;
   }

@@ -14,7 +14,6 @@
 #pragma once
 
 #include "checks/ledger.hpp"
-#include "simulation/watcher.hpp"
 
 #include <map>
 #include <set>
@@ -22,16 +21,16 @@
 
 namespace libraft::testkit {
 
-class LivenessCheck final : public Watcher {
+class LivenessCheck final : public Check {
  public:
-  explicit LivenessCheck(Ledger& ledger) : ledger_(ledger) {}
+  using Check::Check;
 
   /// Begins the check: the nodes in `healed` must make progress. `timeout_max` is their longest election timeout.
   void begin(std::vector<NodeId> healed, Duration timeout_max);
 
   void on_stepped(NodeId node, const Core& core) override;
-  void on_started(NodeId node, std::uint64_t life) override;
-  void on_failed(NodeId node, const Failure& failure) override;
+  void on_started(NodeId node, std::uint64_t) override { failed_.erase(node); }
+  void on_failed(NodeId node, const Failure&) override { failed_.insert(node); }
   void on_crashed(NodeId node) override;
   void on_core_ended(NodeId node) override { on_crashed(node); }
 
@@ -78,7 +77,6 @@ class LivenessCheck final : public Watcher {
   /// The healed nodes that are members of the cluster now.
   [[nodiscard]] std::vector<NodeId> members() const;
 
-  Ledger& ledger_;
   std::vector<NodeId> healed_;
   Duration timeout_max_{};
   TimePoint begun_{};

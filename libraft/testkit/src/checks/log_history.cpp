@@ -7,10 +7,7 @@
 #include <libraft/codec.hpp>
 #include <libraft/options.hpp>
 
-#include <algorithm>
-
 namespace libraft::testkit {
-
 namespace {
 
 std::uint64_t mix(std::uint64_t hash, std::uint64_t value) {

@@ -1,28 +1,45 @@
 #include "checks/model.hpp"
 
-#include <algorithm>
 #include <utility>
 
 namespace libraft::testkit {
 
-Bytes ReplayModel::apply(LogId id, const Bytes& command) {
+std::vector<Execution> executions_of(const ApplyBatch& batch) {
+  std::vector<Execution> all;
+  for (const AppliedCommand& each : batch)
+    all.push_back({each.id(), batch.state_machine_version(), each.bytes(), each.optional_time()});
+  if (all.empty() || all.back().id != batch.last()) all.push_back({batch.last(), batch.state_machine_version()});
+  return all;
+}
+
+Bytes execute(StateMachine& machine, const Execution& execution) {
   std::vector<AppliedCommand> commands;
-  commands.emplace_back(id, command, time_);
-  ApplyBatch batch(std::move(commands), id, version_);
-  machine_->apply(batch);
-  applied_ = id.index;
-  return batch.begin()->take_reply();
+  if (execution.command) commands.emplace_back(execution.id, *execution.command, execution.time);
+  ApplyBatch batch(std::move(commands), execution.id, execution.version);
+  machine.apply(batch);
+  return execution.command ? batch.begin()->take_reply() : Bytes();
 }
 
-void ReplayModel::use_version(std::uint32_t version, LogId since) {
-  version_ = version;
-  ApplyBatch batch({}, since, version);
-  machine_->apply(batch);
-  applied_ = since.index;
+std::unique_ptr<Model> make_model(const Service& service) {
+  if (service.key_value) return std::make_unique<KeyValueModel>(*service.key_value);
+  return std::make_unique<ReplayModel>([&service](FileSystem& files) {
+    return service.model ? service.model() : service.machine ? service.machine() : service.durable_machine(files);
+  });
 }
 
-std::optional<Result<Bytes>> ReplayModel::query(LogIndex index, std::string_view request) {
-  if (index < applied_) return std::nullopt;
+Bytes ReplayModel::add(Execution execution) {
+  log_.push_back(std::move(execution));
+  while (applied_ + 1 < log_.size()) execute(*machine_, log_[applied_++]);
+  return execute(*machine_, log_[applied_++]);
+}
+
+Result<Bytes> ReplayModel::query(LogIndex index, std::string_view request) {
+  if (has_passed(index)) {
+    machine_.reset();
+    machine_ = make_(files_.emplace());
+    applied_ = 0;
+  }
+  while (applied_ < log_.size() && log_[applied_].id.index <= index) execute(*machine_, log_[applied_++]);
   return machine_->query(request);
 }
 
@@ -36,7 +53,7 @@ Bytes KeyValueModel::apply(LogId id, const Bytes& command) {
   return reply;
 }
 
-std::optional<Result<Bytes>> KeyValueModel::query(LogIndex index, std::string_view request) {
+Result<Bytes> KeyValueModel::query(LogIndex index, std::string_view request) {
   return language_.answer_to(value_at(language_.key_of(request), index));
 }
 

@@ -6,11 +6,9 @@
 
 #include <libraft/error.hpp>
 
-#include <algorithm>
 #include <vector>
 
 namespace libraft::testkit {
-
 namespace {
 
 /// How much of a disk one check reads.
@@ -41,9 +39,8 @@ void PromiseCheck::on_sent(const Message& message) {
     report("iD1", from,
            fmt::format("a message of term {} is sent, but the disk has {}", term.value, text(disk.hard_state)));
   }
-  if (const auto* append = std::get_if<AppendEntries>(&message.body)) {
+  if (const auto* append = std::get_if<AppendEntries>(&message.body))
     asked_[from].raise(append->term, append->read_sequence);
-  }
   if (const auto* vote = std::get_if<RequestVote>(&message.body)) judge(route, *vote);
   if (const auto* vote = std::get_if<RequestVoteReply>(&message.body)) judge(route, *vote);
   if (const auto* append = std::get_if<AppendEntriesReply>(&message.body)) judge(route, *append);
@@ -200,9 +197,8 @@ void PromiseCheck::judge_disk(NodeId node) {
   judge_snapshot(node, *storage, **first);
   storage->close();
   const auto second = storage->open();
-  if (!second || !*second || **second != **first) {
+  if (!second || !*second || **second != **first)
     report("iD7", node, "a second recovery gives another state than the first");
-  }
   storage->close();
 }
 
@@ -239,9 +235,8 @@ void PromiseCheck::judge_entries(NodeId node, Storage& storage, const RecoveredS
   if (last.value > kEntriesRead) index = std::max(index, LogIndex{last.value - kEntriesRead + 1});
   while (index <= last) {
     const auto entries = storage.read(index, last, kSnapshotBytesRead);
-    if (!entries || entries->empty()) {
+    if (!entries || entries->empty())
       return report("iD3", node, fmt::format("after a power failure, entry {} could not be read", index.value));
-    }
     for (const Entry& entry : *entries) {
       const LogHistory::Made* made = ledger_.history.find(entry.id);
       const bool is_same = entry.id.index == index && made != nullptr && made->kind == entry.kind &&

@@ -11,12 +11,10 @@
 #pragma once
 
 #include "checks/ledger.hpp"
-#include "simulation/watcher.hpp"
 
 #include <algorithm>
 #include <map>
 #include <memory>
-#include <string>
 #include <utility>
 
 namespace libraft::testkit {
@@ -29,11 +27,11 @@ struct DurableView {
   [[nodiscard]] virtual std::unique_ptr<Storage> after_power_cut(NodeId node) = 0;
 };
 
-class PromiseCheck final : public Watcher {
+class PromiseCheck final : public Check {
  public:
   /// Checks the disk itself at one of `sample_every` messages of a node. Zero, or a null `view`: never.
   PromiseCheck(Ledger& ledger, DurableView* view, std::uint64_t sample_every)
-      : ledger_(ledger), view_(view), sample_every_(sample_every) {}
+      : Check(ledger), view_(view), sample_every_(sample_every) {}
 
   void on_recovered(NodeId node, const std::optional<RecoveredState>& state) override;
   void on_disk_lost(NodeId node) override { reads_[node] = {}; }
@@ -81,11 +79,7 @@ class PromiseCheck final : public Watcher {
   void judge_recovered(NodeId node, const RecoveredState& found);
   void judge_entries(NodeId node, Storage& storage, const RecoveredState& found);
   void judge_snapshot(NodeId node, Storage& storage, const RecoveredState& found);
-  void report(std::string_view invariant, NodeId node, std::string sentence) {
-    ledger_.verdicts.report(invariant, node, std::move(sentence));
-  }
 
-  Ledger& ledger_;
   DurableView* view_;
   const std::uint64_t sample_every_;
   std::uint64_t disks_judged_ = 0;

@@ -2,23 +2,26 @@
 #pragma once
 
 #include "checks/ledger.hpp"
-#include "simulation/watcher.hpp"
 #include "specification/specification.hpp"
 
 #include <map>
 
 namespace libraft::testkit {
 
-class RefinementCheck final : public Watcher {
+class RefinementCheck final : public Check {
  public:
-  explicit RefinementCheck(Ledger& ledger) : ledger_(ledger) {}
+  using Check::Check;
 
   void on_core_started(NodeId node, const CoreOptions& options, const CoreStart& start,
-                       const CoreStatus& status) override;
-  void on_core_step(NodeId node, const node::CoreStep& step) override;
+                       const CoreStatus& status) override {
+    nodes_.insert_or_assign(node, Specification(options, start, status));
+  }
+
+  void on_core_step(NodeId node, const node::CoreStep& step) override {
+    if (auto objection = nodes_.at(node).judge(step)) report("iS11", node, *std::move(objection));
+  }
 
  private:
-  Ledger& ledger_;
   std::map<NodeId, Specification> nodes_;  // since the last start
 };
 

@@ -39,9 +39,8 @@ void RepairCheck::on_rebuilt(NodeId node, const Rebuilt& contents, std::error_co
     const LogId last = contents.snapshot->last;
     const bool is_committed =
         last == LogId{} || (last.index <= history.committed() && history.committed_at(last.index).term == last.term);
-    if (!is_committed || !history.add_snapshot(*contents.snapshot)) {
+    if (!is_committed || !history.add_snapshot(*contents.snapshot))
       report("iD10", node, fmt::format("the storage is rebuilt with a false snapshot of entry {}", text(last)));
-    }
   }
   LogId before = contents.start;
   for (const Entry& entry : contents.entries) {
@@ -100,9 +99,8 @@ void RepairCheck::on_recovered(NodeId node, const std::optional<RecoveredState>&
 
 void RepairCheck::on_core_started(NodeId node, const CoreOptions&, const CoreStart& start, const CoreStatus&) {
   const DiskShadow& disk = ledger_.disks[node];
-  if (disk.is_deleted && start.recovered.last < disk.log.last()) {
+  if (disk.is_deleted && start.recovered.last < disk.log.last())
     report("iD11", node, "the node goes on without the entries of its deleted folder");
-  }
   const auto metadata = protocol::decode_metadata(start.recovered.memo);
   knows_handshakes_[node] = metadata && metadata->members.at != LogId{};
   const LogHistory& history = ledger_.history;
@@ -123,9 +121,8 @@ void RepairCheck::on_written(NodeId node, const WriteBatch& batch, std::error_co
   if (error) return;
   const LogId last = batch.entries.empty() ? batch.new_start.value_or(LogId{}) : batch.entries.back().id;
   if (last >= disk.forgotten.last()) disk.forgotten = {};
-  if (disk.is_deleted && (batch.hard_state || !batch.entries.empty())) {
+  if (disk.is_deleted && (batch.hard_state || !batch.entries.empty()))
     report("iD11", node, "a write into a deleted folder succeeds");
-  }
 }
 
 void RepairCheck::on_published(NodeId node, const SnapshotMeta&, const WriteBatch& batch, std::error_code error) {
@@ -146,9 +143,8 @@ void RepairCheck::on_sent(const Message& message) {
   } else if (is_append_of_leader(message.body) && ledger_.disks[route.from].is_old_copy) {
     report("iS15", route.from, "a node with a rolled-back disk leads");
   } else if (const auto* reply = std::get_if<AppendEntriesReply>(&message.body); reply != nullptr && reply->accepted) {
-    if (ledger_.disks[route.from].is_old_copy && knows_handshakes_[route.from] && ledger_.is_member(route.to)) {
+    if (ledger_.disks[route.from].is_old_copy && knows_handshakes_[route.from] && ledger_.is_member(route.to))
       report("iS15", route.from, fmt::format("a node with a rolled-back disk follows node {}", route.to.value));
-    }
   }
 }
 

@@ -15,20 +15,18 @@
 
 #include "base/digest.hpp"
 #include "checks/ledger.hpp"
-#include "simulation/watcher.hpp"
 
 #include <cstdint>
 #include <map>
 #include <set>
-#include <string>
 #include <utility>
 
 namespace libraft::testkit {
 
-class RepairCheck final : public Watcher {
+class RepairCheck final : public Check {
  public:
   /// `is_patient`: CoreOptions::torn_write_patience does not run out, so a suspected loss protects like a certain one.
-  RepairCheck(Ledger& ledger, bool is_patient) : ledger_(ledger), is_patient_(is_patient) {}
+  RepairCheck(Ledger& ledger, bool is_patient) : Check(ledger), is_patient_(is_patient) {}
 
   void on_sealed(NodeId node) override { ledger_.disks[node].is_sealed = true; }
   void on_damaged(NodeId node) override;
@@ -58,11 +56,7 @@ class RepairCheck final : public Watcher {
   [[nodiscard]] bool take_garbling(NodeId node);
   void judge_vote(NodeId voter, NodeId candidate, Term term);
   void judge_chunk(const Routing& route, const InstallSnapshot& chunk);
-  void report(std::string_view invariant, NodeId node, std::string sentence) {
-    ledger_.verdicts.report(invariant, node, std::move(sentence));
-  }
 
-  Ledger& ledger_;
   const bool is_patient_;
   std::map<std::pair<Term, NodeId>, LogId> candidates_;  // the end of the log with which each one asked for votes
   std::map<std::pair<NodeId, NodeId>, Transfer> transfers_;

@@ -1,7 +1,6 @@
 #include "checks/safety_check.hpp"
 
 #include "checks/text.hpp"
-#include "core/state.hpp"
 #include "node/inspection.hpp"
 
 #include <algorithm>
@@ -44,18 +43,10 @@ void SafetyCheck::on_crashed(NodeId node) {
   end_life(node);
 }
 
-void SafetyCheck::on_stopped(NodeId node) {
-  end_life(node);
-}
-
 /// The state machine stays, so it must go on where it is, or restore a snapshot.
 void SafetyCheck::on_core_ended(NodeId node) {
   end_life(node);
   ledger_.memories[node].is_known = false;
-}
-
-void SafetyCheck::on_disk_lost(NodeId node) {
-  ledger_.memories[node] = MemoryShadow{};
 }
 
 // The core.
@@ -89,9 +80,8 @@ void SafetyCheck::take_vote(NodeId node, MemoryShadow& memory, const core::State
   if (state.term == memory.term && state.vote == memory.vote) return;
   const HardState before{memory.term, memory.vote};
   const HardState now{state.term, state.vote};
-  if (now.term < before.term || (now.term == before.term && before.vote && now.vote != before.vote)) {
+  if (now.term < before.term || (now.term == before.term && before.vote && now.vote != before.vote))
     report("iS9", node, fmt::format("{} became {}", text(before), text(now)));
-  }
   // Keep the log as it was at the end of the leadership.
   if (memory.is_leader && now.term != before.term) {
     ledger_.leaderships[before.term].log = memory.log;
@@ -124,9 +114,8 @@ void SafetyCheck::judge_loss(NodeId node, const MemoryShadow& memory, const Term
   DiskShadow& disk = ledger_.disks[node];
   disk.kept_upto = std::min(disk.kept_upto, agreed);
   const LogId lost{next(agreed), memory.log.term_at(next(agreed)).value_or(Term{})};
-  if (memory.is_leader && is_leader) {
+  if (memory.is_leader && is_leader)
     report("iS2", node, fmt::format("a leader removed entry {} from its log", text(lost)));
-  }
   const LogHistory& history = ledger_.history;
   // A paused node may follow the leader of an older term, which lacks the entry, before it follows the newer leader.
   // Both can happen between two calls of this check.
@@ -138,9 +127,8 @@ void SafetyCheck::judge_loss(NodeId node, const MemoryShadow& memory, const Term
   // figure 5.3).
   const bool is_conflict = now.last().index > agreed;
   const bool is_install = !memory.log.covers(now.start());
-  if (!is_conflict && !is_install) {
+  if (!is_conflict && !is_install)
     report("iS9", node, fmt::format("entry {} is removed, but no other entry replaces it", text(lost)));
-  }
 }
 
 void SafetyCheck::add_entries(NodeId node, const core::State& state, LogIndex after) {
@@ -197,9 +185,8 @@ void SafetyCheck::on_elected(NodeId node, Term term, const TermLog& log) {
   const LogIndex committed = ledger_.history.committed_before(term);
   if (committed == LogIndex{}) return;
   const LogId last{committed, ledger_.history.committed_at(committed).term};
-  if (!log.covers(last)) {
+  if (!log.covers(last))
     report("iS5", node, fmt::format("the leader of term {} does not have committed entry {}", term.value, text(last)));
-  }
 }
 
 void SafetyCheck::claim_term(NodeId node, Term term) {
@@ -240,9 +227,8 @@ void SafetyCheck::take_commit(NodeId node, MemoryShadow& memory, const core::Sta
     const LogIndex index = next(history.committed());
     const auto term = memory.log.term_at(index);
     const LogHistory::Made* made = term ? history.find({index, *term}) : nullptr;
-    if (made == nullptr) {
+    if (made == nullptr)
       return report("iS4", node, fmt::format("entry {} is committed, but no log had it", index.value));
-    }
     if (!memory.is_leader) ledger_.marks.hit(CheckMark::commit_known_by_other);
     history.commit(*made, state.term);
   }
@@ -297,9 +283,8 @@ void SafetyCheck::judge_order(NodeId node, const MemoryShadow& memory, const cor
 void SafetyCheck::on_applied(NodeId node, LogId id, const Bytes& command, const Bytes& reply) {
   const LogHistory& history = ledger_.history;
   LogIndex& machine = machines_[node];
-  if (id.index > history.committed() || history.committed_at(id.index).term != id.term) {
+  if (id.index > history.committed() || history.committed_at(id.index).term != id.term)
     return report("iS7", node, fmt::format("entry {} is applied, but not committed", text(id)));
-  }
   const LogIndex done = std::min(machine, history.committed());
   if (id.index <= machine || !history.is_next_command(done, id)) {
     report("iS7", node,
@@ -310,9 +295,8 @@ void SafetyCheck::on_applied(NodeId node, LogId id, const Bytes& command, const 
   const std::uint64_t command_hash = content_hash(command.view());
   const std::uint64_t reply_hash = content_hash(reply.view());
   const LogHistory::Made* made = history.find(id);
-  if (made != nullptr && !made->is_inherited && made->command != command_hash) {
+  if (made != nullptr && !made->is_inherited && made->command != command_hash)
     report("iS7", node, fmt::format("the applied command differs from the command in entry {}", text(id)));
-  }
   LogHistory::AppliedAt& applied = ledger_.history.applied_at(id.index);
   if (!applied.is_applied) {
     applied = {true, command_hash, reply_hash};
@@ -336,9 +320,7 @@ void SafetyCheck::on_restored(NodeId node, const SnapshotMeta& meta) {
         "iS7", node,
         fmt::format("the snapshot of entry {} replaces the newer state of entry {}", last.index.value, machine.value));
   }
-  if (!ledger_.history.add_snapshot(meta)) {
-    report("iS7", node, different_snapshot(last.index));
-  }
+  if (!ledger_.history.add_snapshot(meta)) report("iS7", node, different_snapshot(last.index));
   if (ledger_.memories[node].is_known) ledger_.marks.hit(CheckMark::snapshot_restored);
   machine = last.index;
 }

@@ -16,16 +16,14 @@
 
 #include "checks/ledger.hpp"
 #include "core/state.hpp"
-#include "simulation/watcher.hpp"
 
 #include <map>
-#include <string>
 
 namespace libraft::testkit {
 
-class SafetyCheck final : public Watcher {
+class SafetyCheck final : public Check {
  public:
-  explicit SafetyCheck(Ledger& ledger) : ledger_(ledger) {}
+  using Check::Check;
 
   void on_started(NodeId node, std::uint64_t life) override;
   void on_recovered(NodeId node, const std::optional<RecoveredState>& state) override;
@@ -33,12 +31,14 @@ class SafetyCheck final : public Watcher {
   void on_core_step(NodeId node, const node::CoreStep& step) override;
   void on_stepped(NodeId node, const Core& core) override;
   void on_crashed(NodeId node) override;
-  void on_stopped(NodeId node) override;
+  void on_stopped(NodeId node) override { end_life(node); }
   void on_applied(NodeId node, LogId id, const Bytes& command, const Bytes& reply) override;
   void on_state_found(NodeId node, LogIndex durable) override { machines_[node] = durable; }
   void on_restored(NodeId node, const SnapshotMeta& meta) override;
   void on_sent(const Message& message) override;
-  void on_disk_lost(NodeId node) override;
+  void on_disk_lost(NodeId node) override { ledger_.memories[node] = MemoryShadow{}; }
+  void on_disk_swapped(NodeId node) override { on_disk_lost(node); }
+  void on_disk_restored(NodeId node) override { on_disk_lost(node); }
 
  private:
   void begin_life(NodeId node);
@@ -55,11 +55,7 @@ class SafetyCheck final : public Watcher {
   void judge_members(NodeId node, const MemoryShadow& memory, const ConfigurationAt& members);
   void judge_pace(NodeId node, const MemoryShadow& memory);
   void judge_order(NodeId node, const MemoryShadow& memory, const core::State& state);
-  void report(std::string_view invariant, NodeId node, std::string sentence) {
-    ledger_.verdicts.report(invariant, node, std::move(sentence));
-  }
 
-  Ledger& ledger_;
   std::map<NodeId, LogIndex> machines_;  // the last entry that each state machine applied
 };
 

@@ -60,7 +60,7 @@ void SpaceCheck::on_stepped(NodeId node, const Core& core) {
   if (!can_compact(state, removed_[node], mean_bytes_[node])) {
     has_excused_ = true;
   } else {
-    ledger_.verdicts.report("iL15", node, "the node waits for space, but keeps the entries that its snapshot covers");
+    report("iL15", node, "the node waits for space, but keeps the entries that its snapshot covers");
   }
 }
 

@@ -6,7 +6,6 @@
 #pragma once
 
 #include "checks/ledger.hpp"
-#include "simulation/watcher.hpp"
 
 #include <map>
 #include <set>
@@ -21,11 +20,14 @@ inline constexpr const char* kHalfRestored = "it was called after a restore that
 /// Returns true if the failure breaks iL18.
 [[nodiscard]] bool has_not_waited_for_space(const Failure& failure);
 
-class SpaceCheck final : public Watcher {
+class SpaceCheck final : public Check {
  public:
-  explicit SpaceCheck(Ledger& ledger) : ledger_(ledger) {}
+  using Check::Check;
 
   void on_written(NodeId node, const WriteBatch& batch, std::error_code error) override;
+  void on_published(NodeId node, const SnapshotMeta&, const WriteBatch& batch, std::error_code error) override {
+    on_written(node, batch, error);
+  }
   void on_measured(NodeId node) override { measuring_.insert(node); }
   void on_host_usage(NodeId node, std::uint64_t mean_bytes) override { mean_bytes_[node] = mean_bytes; }
   void on_stepped(NodeId node, const Core& core) override;
@@ -44,7 +46,6 @@ class SpaceCheck final : public Watcher {
     bool has_tried = false;
   };
 
-  Ledger& ledger_;
   std::map<NodeId, Shortage> shortages_;
   /// The start of the stored log. A compaction can overtake writes that wait for space, and the core learns of it only
   /// after those.

@@ -4,7 +4,8 @@
 #pragma once
 
 #include "checks/ledger.hpp"
-#include "simulation/watcher.hpp"
+
+#include <fmt/format.h>
 
 #include <cstdint>
 #include <functional>
@@ -18,10 +19,10 @@ namespace libraft::testkit {
 /// Returns a text that is equal exactly for equal states, or nullopt if the state of the node cannot be read now.
 using DescribeState = std::function<std::optional<std::string>(NodeId)>;
 
-class StateCheck final : public Watcher {
+class StateCheck final : public Check {
  public:
   /// Checks nothing if `describe` is empty.
-  StateCheck(Ledger& ledger, DescribeState describe) : ledger_(ledger), describe_(std::move(describe)) {}
+  StateCheck(Ledger& ledger, DescribeState describe) : Check(ledger), describe_(std::move(describe)) {}
 
   void on_core_started(NodeId node, const CoreOptions&, const CoreStart& start, const CoreStatus&) override {
     held_[node] = start.applied;
@@ -32,7 +33,17 @@ class StateCheck final : public Watcher {
     held_[node] = meta.last.index;
     on_capture(node);
   }
-  void on_capture(NodeId node) override;
+  void on_capture(NodeId node) override {
+    const std::optional<std::string> state = describe_ ? describe_(node) : std::nullopt;
+    if (!state) return;
+    const LogIndex index = held_[node];
+    const std::uint64_t hash = content_hash(*state);
+    const Described& first = states_.try_emplace(index, Described{node, hash}).first->second;
+    if (first.hash == hash) return;
+    report("iS7", node,
+           fmt::format("the state after entry {} differs from the one that node {} had there", index.value,
+                       first.node.value));
+  }
 
  private:
   struct Described {
@@ -40,7 +51,6 @@ class StateCheck final : public Watcher {
     std::uint64_t hash = 0;
   };
 
-  Ledger& ledger_;
   const DescribeState describe_;
   std::map<NodeId, LogIndex> held_;  // by each state machine
   std::map<LogIndex, Described> states_;

@@ -30,7 +30,7 @@ std::set<NodeId> all_members(const Configuration& configuration) {
 
 }  // namespace
 
-void VersionCheck::on_core_started(NodeId node, const CoreStart& start) {
+void VersionCheck::on_core_started(NodeId node, const CoreOptions&, const CoreStart& start, const CoreStatus&) {
   const auto& configurations = start.recovered.configurations;
   const ConfigurationAt newest = configurations.empty() ? ConfigurationAt{} : configurations.back();
   nodes_[node] = {.release = start.versions,
@@ -47,9 +47,8 @@ void VersionCheck::on_core_step(NodeId node, const node::CoreStep& step) {
     view.too_old.erase(message.route.from);
     const auto* reply = std::get_if<AppendEntriesReply>(&message.body);
     const bool is_founding = step.before.role == Role::leader && step.before.log_last == LogId{};
-    if (reply != nullptr && is_founding && reply->term == step.before.term && !step.effects.refused) {
+    if (reply != nullptr && is_founding && reply->term == step.before.term && !step.effects.refused)
       heard_.emplace(reply->term, message.route.from);
-    }
   }
   if (step.effects.persist && step.after.role == Role::leader) {
     for (const Entry& entry : step.effects.persist->entries) judge_appended(node, entry);
@@ -72,16 +71,16 @@ void VersionCheck::judge_appended(NodeId leader, const Entry& entry) {
   }
   const Versions& now = view.members.value.versions;
   if (is_at_least(now, view.floor)) return;
-  ledger_.verdicts.report("iV6", leader,
-                          fmt::format("{} is appended as entry {} with the versions {} and {}, below the floor",
-                                      entry.kind == EntryKind::command ? "a command" : "a configuration",
-                                      text(entry.id), now.cluster, now.state_machine));
+  report("iV6", leader,
+         fmt::format("{} is appended as entry {} with the versions {} and {}, below the floor",
+                     entry.kind == EntryKind::command ? "a command" : "a configuration", text(entry.id), now.cluster,
+                     now.state_machine));
 }
 
 void VersionCheck::judge_rise(NodeId leader, Term term, const Configuration& before, const Configuration& after) {
   const Versions& old = before.versions;
   const Versions& now = after.versions;
-  if (!is_at_least(now, old)) return ledger_.verdicts.report("iV1", leader, "a version of the cluster falls");
+  if (!is_at_least(now, old)) return report("iV1", leader, "a version of the cluster falls");
   // The rise to the floor needs nobody's consent.
   const Versions& floor = nodes_[leader].floor;
   if (is_at_least({std::max(old.cluster, floor.cluster), std::max(old.state_machine, floor.state_machine)}, now))
@@ -89,7 +88,7 @@ void VersionCheck::judge_rise(NodeId leader, Term term, const Configuration& bef
   const auto agrees = [&now](const MemberVersions& release) { return allows(release, now); };
   for (const NodeId member : all_members(after)) {
     if (std::ranges::any_of(releases_of(member, leader, term), agrees)) continue;
-    return ledger_.verdicts.report(
+    return report(
         "iV1", leader,
         fmt::format("the versions rise to {} and {}, and node {} has not answered with a release that allows them",
                     now.cluster, now.state_machine, member.value));
@@ -102,7 +101,7 @@ void VersionCheck::judge_founding(NodeId leader, Term term, const Configuration&
   const Versions& now = first.versions;
   const NodeView& view = nodes_[leader];
   const std::string begins = fmt::format("the cluster begins with versions {} and {}", now.cluster, now.state_machine);
-  if (!is_at_least(now, view.floor)) return ledger_.verdicts.report("iV5", leader, begins + ", below the floor");
+  if (!is_at_least(now, view.floor)) return report("iV5", leader, begins + ", below the floor");
   allowed_ = std::max(allowed_, now.cluster);
   if (is_at_least(view.known, now)) return;
   const auto agrees = [&](const MemberVersions& release) {
@@ -113,7 +112,7 @@ void VersionCheck::judge_founding(NodeId leader, Term term, const Configuration&
   for (const NodeId member : all_members(first)) {
     const bool is_silent = member != leader && !heard_.contains({term, member});
     if (!is_silent && std::ranges::any_of(releases_of(member, leader, term), agrees)) continue;
-    return ledger_.verdicts.report("iV5", leader, fmt::format("{}, which may not suit node {}", begins, member.value));
+    return report("iV5", leader, fmt::format("{}, which may not suit node {}", begins, member.value));
   }
 }
 
@@ -126,7 +125,7 @@ void VersionCheck::judge_receivers(NodeId leader, const node::CoreStep& step) {
   if (too_old.empty()) return;
   const auto judge = [&](NodeId to) {
     if (!too_old.contains(to)) return;
-    ledger_.verdicts.report("iV2", leader, fmt::format("node {} gets the log, and is too old to read it", to.value));
+    report("iV2", leader, fmt::format("node {} gets the log, and is too old to read it", to.value));
   };
   for (const Outgoing& sent : step.effects.messages) {
     const auto* append = std::get_if<AppendEntries>(&sent.message.body);
@@ -165,13 +164,13 @@ void VersionCheck::on_sent(const Message& message) {
   }
 }
 
-void VersionCheck::on_written(NodeId node, const WriteBatch& batch) {
+void VersionCheck::on_written(NodeId node, const WriteBatch& batch, std::error_code) {
   for (const Entry& entry : batch.entries) {
     if (entry.kind == EntryKind::configuration) judge_bytes(node, entry.data.view(), "an entry is stored");
   }
 }
 
-void VersionCheck::on_published(NodeId node, const SnapshotMeta& meta) {
+void VersionCheck::on_published(NodeId node, const SnapshotMeta& meta, const WriteBatch&, std::error_code) {
   std::string encoding;
   encode(meta, encoding);
   judge_bytes(node, encoding, "a snapshot is stored");
@@ -182,8 +181,7 @@ void VersionCheck::judge_bytes(NodeId node, std::string_view encoding, std::stri
   const LogHistory& history = ledger_.history;
   if (history.has_inherited()) allowed_ = std::max(allowed_, history.committed_configuration().value.versions.cluster);
   if (version <= allowed_) return;
-  ledger_.verdicts.report("iV1", node,
-                          fmt::format("{} in version {}, and the cluster has version {}", what, version, allowed_));
+  report("iV1", node, fmt::format("{} in version {}, and the cluster has version {}", what, version, allowed_));
 }
 
 void VersionCheck::on_batch(NodeId node, const ApplyBatch& batch) {
@@ -194,14 +192,13 @@ void VersionCheck::on_batch(NodeId node, const ApplyBatch& batch) {
   const bool rises_here = configuration.at == batch.last() &&
                           history.configuration_before(batch.last()).value.versions.state_machine != version;
   if (batch.state_machine_version() != version) {
-    ledger_.verdicts.report("iV3", node,
-                            fmt::format("entry {} is applied in state machine version {}, and {} is in force there",
-                                        text(batch.last()), batch.state_machine_version(), version));
+    report("iV3", node,
+           fmt::format("entry {} is applied in state machine version {}, and {} is in force there", text(batch.last()),
+                       batch.state_machine_version(), version));
   } else if (rises_here && batch.size() != 0) {
-    ledger_.verdicts.report("iV3", node,
-                            fmt::format("commands before entry {} are applied in its version", text(batch.last())));
+    report("iV3", node, fmt::format("commands before entry {} are applied in its version", text(batch.last())));
   } else if (nodes_.contains(node) && version > nodes_[node].release.newest.state_machine) {
-    ledger_.verdicts.report("iV3", node, fmt::format("a state machine gets version {}, which it lacks", version));
+    report("iV3", node, fmt::format("a state machine gets version {}, which it lacks", version));
   }
 }
 

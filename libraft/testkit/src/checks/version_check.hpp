@@ -20,17 +20,17 @@
 namespace libraft::testkit {
 
 /// Judges by the release that each node really runs and by the encoded bytes, not by what the nodes announce.
-class VersionCheck {
+class VersionCheck final : public Check {
  public:
-  explicit VersionCheck(Ledger& ledger) : ledger_(ledger) {}
+  using Check::Check;
 
-  void on_core_started(NodeId node, const CoreStart& start);
-  void on_core_step(NodeId node, const node::CoreStep& step);
-  void on_stepped(NodeId node, const Core& core);
-  void on_sent(const Message& message);
-  void on_written(NodeId node, const WriteBatch& batch);
-  void on_published(NodeId node, const SnapshotMeta& meta);
-  void on_batch(NodeId node, const ApplyBatch& batch);
+  void on_core_started(NodeId node, const CoreOptions&, const CoreStart& start, const CoreStatus&) override;
+  void on_core_step(NodeId node, const node::CoreStep& step) override;
+  void on_stepped(NodeId node, const Core& core) override;
+  void on_sent(const Message& message) override;
+  void on_written(NodeId node, const WriteBatch& batch, std::error_code) override;
+  void on_published(NodeId node, const SnapshotMeta& meta, const WriteBatch&, std::error_code) override;
+  void on_batch(NodeId node, const ApplyBatch& batch) override;
 
  private:
   struct NodeView {
@@ -53,7 +53,6 @@ class VersionCheck {
   void judge_receivers(NodeId leader, const node::CoreStep& step);
   void judge_bytes(NodeId node, std::string_view encoding, std::string_view what);
 
-  Ledger& ledger_;
   std::map<NodeId, NodeView> nodes_;
   std::map<std::pair<Term, NodeId>, std::vector<MemberVersions>> answered_as_;  // the releases that answered in a term
   std::set<std::pair<Term, NodeId>> heard_;        // a leader with an empty log has received an answer of the member

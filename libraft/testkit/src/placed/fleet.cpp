@@ -7,10 +7,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <chrono>
 #include <cstddef>
 #include <iterator>
-#include <memory>
 
 namespace libraft::testkit::placed {
 namespace {
@@ -25,11 +23,11 @@ std::string text_of(const std::vector<NodeId>& hosts) {
 
 Fleet::Fleet(Stage& of_run, std::uint64_t founders, const std::vector<NodeId>& neighbour_ids)
     : stage(of_run),
-      network(stage.heap, faults_of_network, stage.seed, kHosts + neighbour_ids.size(), {}),
+      network(stage.heap, faults_of_network, stage.seed, stage.hosts + neighbour_ids.size(), {}),
       founders_(founders) {
   std::vector<const SimulatedRuntime*> machines;
-  for (NodeId id{1}; id.value <= kHosts; ++id.value) {
-    site.addresses[id] = fmt::format("host-{}:7000", id.value);
+  for (NodeId id{1}; id.value <= stage.hosts; ++id.value) {
+    site.addresses[id] = fmt::format("{:-<{}}{}:7000", "host-", stage.address_bytes, id.value);
     machines.push_back(&hosts.emplace_back(site, id).machine.runtime);
   }
   for (const NodeId id : neighbour_ids) {
@@ -43,14 +41,18 @@ Fleet::Fleet(Stage& of_run, std::uint64_t founders, const std::vector<NodeId>& n
     each.setup.members = members_for(each.id());
     each.setup.cluster_exists = each.id().value > founders;
   }
-  for (GroupId group; group.value <= kGroups; ++group.value) network.watch_group(group, site.watch(group).of_network);
-  site.endpoints.emplace(stage.heap, network, machines, std::chrono::milliseconds(100));
+  for (GroupId group; group.value <= kGroups && stage.is_checked; ++group.value)
+    network.watch_group(group, site.watch(group).of_network);
+  site.endpoints.emplace(
+      stage.heap, network, machines,
+      std::chrono::milliseconds(stage.is_checked ? 100 : 500));  // 500 is the default of TcpOptions::silence_max
 }
 
 void Fleet::end() {
   stage.on_line = nullptr;
-  for (SimulatedHost& each : hosts) {
-    for (GroupWatch& watch : site.groups) watch.on(each.id()).watchers.clear();
+  site.garbles = false;
+  for (NodeId id{1}; id.value <= kHosts; ++id.value) {
+    for (GroupWatch& watch : site.groups) watch.on(id).watchers.clear();
   }
   for (SimulatedHost& each : hosts) each.crash(Unsynced::lost);
   for (SimulatedHost& each : neighbours) each.crash(Unsynced::lost);
@@ -58,19 +60,35 @@ void Fleet::end() {
 
 bool Fleet::run_until(const std::function<bool()>& condition, Duration limit) {
   const TimePoint end = stage.now() + limit;
-  while (!stage.verdicts.has_violation()) {
+  for (SimulatedHost& each : hosts) each.tend();
+  while (!stage.has_failed()) {
     if (condition()) return true;
     const TimePoint next = std::min(stage.heap.next_time(), end);
-    for (GroupWatch& watch : site.groups) watch.on_time(next);
+    if (std::exchange(told_, next) != next && stage.is_checked) {
+      for (GroupWatch& watch : site.groups) watch.on_time(next);
+    }
     if (stage.heap.next_time() > end) {
       stage.heap.move_to(end);
       break;
     }
     stage.heap.run_next();
-    for (SimulatedHost& each : hosts) each.tend();
-    for (SimulatedHost& each : neighbours) each.tend();
+    const std::uint64_t ran = std::exchange(site.last_run, {}).value;
+    if (ran != 0) (ran <= hosts.size() ? hosts[ran - 1] : neighbours[ran - hosts.size() - 1]).tend();
   }
   return false;
+}
+
+bool Fleet::poll(const std::function<bool()>& condition, Duration limit, Duration pause) {
+  for (const TimePoint end = stage.now() + limit; !stage.has_failed() && !condition(); run_for(pause)) {
+    if (stage.now() >= end) return false;
+  }
+  return !stage.has_failed();
+}
+
+SimulatedHost* Fleet::placement_leader() {
+  const auto leader = std::ranges::find_if(
+      hosts, [](const SimulatedHost& each) { return each.is_member() && each.status({}).role == Role::leader; });
+  return leader != hosts.end() ? &*leader : nullptr;
 }
 
 SimulatedHost& Fleet::any_host(RandomStream& random) {

@@ -6,9 +6,12 @@
 
 #include <libraft/export.hpp>
 
+#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <tuple>
@@ -16,6 +19,9 @@
 #include <vector>
 
 namespace libraft::testkit::placed {
+
+/// How long a call or a state of the cluster may take when there are no faults.
+inline constexpr Duration kPatience = std::chrono::seconds(60);
 
 class LIBRAFT_EXPORT Fleet {
  public:
@@ -35,9 +41,23 @@ class LIBRAFT_EXPORT Fleet {
     run_until([] { return false; }, time);
   }
 
+  /// Looks at an expensive condition only after each `pause`.
+  bool poll(const std::function<bool()>& condition, Duration limit, Duration pause = std::chrono::milliseconds(100));
+  /// Passes a callback to `begin`, and runs until that gets the outcome. Calls `after_event` meanwhile.
+  template <class Outcome = Expected<>>
+  Outcome await(
+      const auto& begin, Duration limit = kPatience, const std::function<void()>& after_event = [] {}) {
+    const auto result = std::make_shared<std::optional<Outcome>>();
+    begin([result](const Outcome& outcome) { *result = outcome; });
+    run_until([&] { return after_event(), result->has_value(); }, limit);
+    return result->value_or(failed(errc::timeout, "the call does not return"));
+  }
+
   [[nodiscard]] SimulatedHost& host(NodeId id) { return hosts[id.value - 1]; }
   /// Returns one of `started`.
   [[nodiscard]] SimulatedHost& any_host(RandomStream& random);
+  /// Returns null if no member leads the placement group.
+  [[nodiscard]] SimulatedHost* placement_leader();
   /// Returns what HostSetup::members should be.
   [[nodiscard]] std::vector<Peer> members_for(NodeId id) const;
   /// Returns true if the placement group has no quorum without this host. A cluster without groups may shrink to two.
@@ -71,6 +91,7 @@ class LIBRAFT_EXPORT Fleet {
 
  private:
   const std::uint64_t founders_;
+  TimePoint told_ = TimePoint::min();  // to the checks
 };
 
 }  // namespace libraft::testkit::placed

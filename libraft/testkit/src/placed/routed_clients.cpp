@@ -1,4 +1,5 @@
 #include "placed/routed_clients.hpp"
+#include "run/cluster.hpp"
 
 #include <libraft/error.hpp>
 
@@ -7,7 +8,6 @@
 #include <chrono>
 #include <functional>
 #include <string>
-#include <utility>
 #include <vector>
 
 namespace libraft::testkit::placed {
@@ -15,8 +15,6 @@ namespace {
 
 constexpr std::uint64_t kClientsOfGroup = 4;
 constexpr std::uint32_t kReadsPpm = 250'000;
-/// Longer than the timeout of a request.
-constexpr Duration kResultPatience = std::chrono::seconds(60);
 
 }  // namespace
 
@@ -68,12 +66,12 @@ void RoutedClients::send_in_order() {
 
 std::optional<std::uint64_t> RoutedClients::write(SimulatedHost& through, GroupId group) {
   tend();
-  if (!fleet_.run_until([&] { return idle_client(through, group) != nullptr; }, kResultPatience) ||
+  if (!fleet_.run_until([&] { return idle_client(through, group) != nullptr; }, kPatience) ||
       through.cluster() == nullptr)
     return std::nullopt;
   const std::uint64_t number = fleet_.site.ledger.next_write();
   const std::uint64_t id = begin(through, group, *idle_client(through, group), false);
-  fleet_.run_until([&] { return !requests_.contains(id) || !through.is_up(); }, kResultPatience);
+  fleet_.run_until([&] { return !requests_.contains(id) || !through.is_up(); }, kPatience);
   return last_acknowledged_ == id ? std::optional(number) : std::nullopt;
 }
 
@@ -84,16 +82,15 @@ std::uint64_t RoutedClients::begin(SimulatedHost& through, GroupId group, Client
   operation.id = operation.client = id;
   operation.at = through.id();
   client.waits = client.own != nullptr;
-  std::optional<std::string> query;
-  if (may_read && random_.chance(kReadsPpm) && (client.own || service_.query))
-    query = client.own ? client.own->query(random_) : service_.query(random_);
+  const std::optional<std::string> query =
+      may_read ? next_query(service_, client.own.get(), random_, kReadsPpm) : std::nullopt;
   if (query) {
     operation.kind = Operation::Kind::read;
     operation.is_linearizable = !client.ordered || !service_.key_value || order_random_.below(2) == 0;
     request.given = Bytes(operation.query = *query);
   } else {
     request.write = fleet_.site.ledger.begin(group, {through.id(), through.placement()});
-    request.given = client.own ? client.own->command(random_, id) : service_.command(random_, id);
+    request.given = next_command(service_, client.own.get(), random_, id);
     operation.command = tagged_command(request.write, request.given);
   }
   if (!is_neighbour(through.id())) fleet_.site.watch(group).on_invoked(operation);
@@ -113,9 +110,10 @@ void RoutedClients::end(std::uint64_t id, std::error_code error, const Applied& 
   const auto ended = requests_.extract(id);
   if (ended.empty()) return fleet_.stage.fail("iX1", fmt::format("operation {} completes twice", id));
   const Request& request = ended.mapped();
-  fleet_.stage.trace(fmt::format("request {} for group {} on host {}: {}", request.write, request.group.value,
-                                 request.operation.at.value,
-                                 error ? error.message() : fmt::format("entry {}", applied.index.value)));
+  if (fleet_.stage.on_line)
+    fleet_.stage.trace(fmt::format("request {} for group {} on host {}: {}", request.write, request.group.value,
+                                   request.operation.at.value,
+                                   error ? error.message() : fmt::format("entry {}", applied.index.value)));
   completed_ += error ? 0u : 1u;
   if (!error) last_acknowledged_ = id;
   if (request.write != 0) fleet_.site.ledger.end(request.write, error, applied.index, request.host->placement());

@@ -1,21 +1,21 @@
-// Stage: what all parts of a run with a placement share.
+// Stage: what all parts of a run of hosts share.
 #pragma once
 
 #include "base/expected.hpp"
 #include "checks/verdicts.hpp"
+#include "run/faults/kinds.hpp"
 #include "run/waivers.hpp"
 #include "simulation/simulated_events.hpp"
 #include "simulation/watcher.hpp"
 
 #include <libraft/testkit/simulate.hpp>
 
-#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -39,21 +39,12 @@ inline constexpr std::uint64_t kNeighbours = 3;
 inline constexpr std::uint64_t kGroups = 6;
 inline constexpr std::size_t kFactor = 3;
 
+// clang-format off
 /// The purposes of random streams. Others are in simulation/.
 enum class Draws : std::uint64_t {
-  machine = 100,
-  trial,
-  nemesis,
-  event,
-  operations,
-  mistakes,
-  clients,
-  ending,
-  readers,
-  drill,
-  order,
-  neighbours
+  machine = 100, trial, nemesis, event, operations, mistakes, clients, ending, readers, drill, order, neighbours
 };
+// clang-format on
 
 struct Stage {
   Service service;
@@ -62,9 +53,16 @@ struct Stage {
   Watcher* watcher = nullptr;                          ///< of group 1; the others have Watcher::of_group
   std::function<void(std::string_view)> on_line = {};  ///< gets the logs of the hosts, and the steps of the run
 
-  std::optional<std::vector<std::string>> only_faults = {};  ///< see SimulateOptions::faults
-  GroupId held_group = {};                                   ///< its reader holds the log; may be zero
+  std::set<Fault> kinds = {};  ///< that may strike
+  bool has_operator = true;    ///< see SimulateOptions::placement
+  GroupId held_group = {};     ///< its reader holds the log; may be zero
   bool stamps_commands = false;
+  bool has_state_in_memory = false;  ///< see Settings
+  Duration sleep_interval = std::chrono::seconds(3);
+  std::size_t address_bytes = 0;  ///< at least; long ones make the states of the groups outgrow the mark of a log
+  /// Otherwise the hosts have the default options, and no check watches them. So there can be hundreds of them.
+  bool is_checked = true;
+  std::uint64_t hosts = kHosts;
   EventHeap heap = {};
   Verdicts verdicts = {};
   Waivers waivers = {};
@@ -81,13 +79,13 @@ struct Stage {
     verdicts.set_time(now());
     verdicts.report(invariant, {}, std::move(sentence));
   }
-  [[nodiscard]] bool allows(std::string_view fault) const {
-    return !only_faults || std::find(only_faults->begin(), only_faults->end(), fault) != only_faults->end();
-  }
+  [[nodiscard]] bool allows(Fault fault) const { return kinds.contains(fault); }
+  [[nodiscard]] bool has_failed() const { return verdicts.has_violation(); }
   void trace(std::string_view line) const {
     if (on_line) on_line(line);
   }
   /// Counts a fault or a mistake.
+  void strike(Fault kind, NodeId host) { strike(name_of(kind), host); }
   void strike(std::string_view kind, NodeId host) {
     ++faults[std::string(kind)];
     const auto milliseconds = std::chrono::floor<std::chrono::milliseconds>(now().time_since_epoch()).count();

@@ -2,12 +2,12 @@
 // waiting for a leader or an applied index. Checks that each request completes exactly once, unless its node crashes.
 #pragma once
 
-#include "run/agenda.hpp"
 #include "run/cluster.hpp"
-#include "simulation/backup_requests.hpp"
+#include "simulation/node_access.hpp"
 
 #include <libraft/configuration.hpp>
 #include <libraft/options.hpp>
+#include <libraft/testkit/simulate.hpp>
 #include <libraft/types.hpp>
 
 #include <cstddef>
@@ -20,14 +20,9 @@
 
 namespace libraft::testkit {
 
-class Caretaker {
+class Caretaker : private Part {
  public:
-  Caretaker(Cluster& cluster, Agenda& agenda, const Settings& settings)
-      : cluster_(cluster),
-        agenda_(agenda),
-        loses_disks_(settings.faults.contains(Fault::lost_disk) || settings.faults.contains(Fault::old_copy) ||
-                     settings.faults.contains(Fault::deleted_folder) || settings.faults.contains(Fault::swapped_disk)),
-        random_(stream(settings.seed, Purpose::caretaker)) {}
+  explicit Caretaker(Cluster& cluster) : Part(cluster) {}
 
   /// Starts to send a few requests a minute.
   void begin();
@@ -55,10 +50,6 @@ class Caretaker {
   [[nodiscard]] std::size_t requests_open() const { return requests_.size(); }
   /// Describes the oldest open request.
   [[nodiscard]] std::string oldest_request() const;
-  /// Called with a description if a request completes twice or with a wrong result.
-  std::function<void(std::string)> on_broken;
-  /// Called with a description if a cancellation leaves other members than it must.
-  std::function<void(std::string)> on_wrong_cancellation;
   /// Returns whether the cluster survives a change to these members, although some disks are damaged.
   std::function<bool(const Membership&)> can_change_to;
   /// Returns whether an entry is committed. Before that, NodeOptions::cluster_exists would be a lie.
@@ -87,19 +78,19 @@ class Caretaker {
   /// Returns the number of the request.
   std::uint64_t begin_request(std::string what, NodeId at, Duration timeout);
   void end_request(std::uint64_t number);
-  void broken(std::string sentence) {
-    if (on_broken) on_broken(std::move(sentence));
-  }
 
-  Cluster& cluster_;
-  Agenda& agenda_;
-  const bool loses_disks_;
-  Random random_;
+  const bool loses_disks_ = settings_.has(Fault::lost_disk) || settings_.has(Fault::old_copy) ||
+                            settings_.has(Fault::deleted_folder) || settings_.has(Fault::swapped_disk);
+  Random random_ = stream(settings_.seed, Purpose::caretaker);
   std::map<std::uint64_t, Request> requests_;
   std::map<std::uint64_t, Goal> goals_;  // by request
   std::uint64_t last_number_ = 0;
   TimePoint due_{};
   bool is_stopped_ = false;
 };
+
+/// Draws members that differ a little from those of `now`, or sometimes completely. `nodes` are all nodes of the
+/// cluster, members or not. The result has at least one voter.
+[[nodiscard]] Membership draw_goal(const Configuration& now, const std::vector<NodeId>& nodes, Random& random);
 
 }  // namespace libraft::testkit

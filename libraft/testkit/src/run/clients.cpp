@@ -13,18 +13,11 @@ namespace libraft::testkit {
 
 using std::chrono::milliseconds;
 
-Clients::Clients(const Service& service, Cluster& cluster, Agenda& agenda, const Settings& settings,
-                 std::vector<Watcher*> watchers)
-    : misuse(service, cluster, agenda, settings),
-      service_(service),
-      cluster_(cluster),
-      agenda_(agenda),
-      settings_(settings.clients),
-      watchers_(std::move(watchers)),
-      preferred_(cluster.ids()) {
-  for (std::uint64_t id = 1; id <= settings_.count; ++id) {
-    clients_.push_back({id, stream(settings.seed, Purpose::client, id), {}, {}, {}, {}, {}, false});
-    if (service.client) clients_.back().own = service.client(id);
+Clients::Clients(Cluster& cluster, std::vector<Watcher*> watchers)
+    : Part(cluster), watchers_(std::move(watchers)), preferred_(cluster.ids()) {
+  for (std::uint64_t id = 1; id <= load_.count; ++id) {
+    clients_.push_back({id, stream(settings_.seed, Purpose::client, id), {}, {}, {}, {}, {}, false});
+    if (service_.client) clients_.back().own = service_.client(id);
   }
 }
 
@@ -33,13 +26,9 @@ void Clients::begin() {
   for (std::size_t i = 0; i < clients_.size(); ++i) {
     Client& client = clients_[i];
     client.target = anybody(client.random);
-    client.due = agenda_.now() + client.random.between(Duration(1), settings_.interval);
+    client.due = agenda_.now() + client.random.between(Duration(1), load_.interval);
     agenda_.at(client.due, [this, i] { invoke(i); });
   }
-}
-
-NodeId Clients::anybody(Random& random) const {
-  return preferred_[random.below(preferred_.size())];
 }
 
 // A client that is late starts its next operation at once.
@@ -52,17 +41,17 @@ void Clients::next(std::size_t index) {
 void Clients::invoke(std::size_t index) {
   if (is_stopped_) return;
   Client& client = clients_[index];
-  if (client.random.chance(settings_.wrong_node_ppm)) client.target = anybody(client.random);
+  if (client.random.chance(load_.wrong_node_ppm)) client.target = anybody(client.random);
   if (!cluster_.is_up(client.target)) {  // connection refused
     client.target = anybody(client.random);
-    agenda_.in(client.random.between(milliseconds(5), settings_.retry_max), [this, index] { invoke(index); });
+    agenda_.in(client.random.between(milliseconds(5), load_.retry_max), [this, index] { invoke(index); });
     return;
   }
   const Operation operation = draw(client);
   client.waits_for = operation.id;
   requests_[operation.id] = {index, operation, agenda_.now()};
   for (Watcher* watcher : watchers_) watcher->on_invoked(operation);
-  agenda_.in(settings_.patience, [this, index, id = operation.id] {
+  agenda_.in(load_.patience, [this, index, id = operation.id] {
     if (clients_[index].waits_for == id) give_up(index, id);
   });
   send(operation);
@@ -71,12 +60,12 @@ void Clients::invoke(std::size_t index) {
 Operation Clients::add_ordered(NodeId at, Random& random) {
   Operation operation;
   operation.id = ++operations_;
-  operation.client = settings_.count + 1;
+  operation.client = load_.count + 1;
   operation.at = at;
-  if (service_.query && random.chance(150000)) {
+  if (auto query = next_query(service_, nullptr, random, 150000)) {
     operation.kind = Operation::Kind::read;
-    operation.query = service_.query(random);
-    operation.is_linearizable = !random.chance(settings_.local_ppm);
+    operation.query = *std::move(query);
+    operation.is_linearizable = !random.chance(load_.local_ppm);
   } else {
     operation.command = service_.command(random, operation.id);
     operation.is_submitted = true;
@@ -96,11 +85,11 @@ Operation Clients::draw(Client& client) {
     return operation;
   }
   const bool may_read = !writes_after_;
-  if (auto query = may_read ? draw_query(client) : std::nullopt) {
+  if (auto query = may_read ? next_query(service_, client.own.get(), client.random, load_.reads_ppm) : std::nullopt) {
     operation.kind = Operation::Kind::read;
     operation.query = *std::move(query);
-    operation.is_linearizable = !client.random.chance(settings_.local_ppm);
-  } else if (may_read && client.random.chance(settings_.index_ppm)) {
+    operation.is_linearizable = !client.random.chance(load_.local_ppm);
+  } else if (may_read && client.random.chance(load_.index_ppm)) {
     operation.kind = Operation::Kind::read_index;
     operation.is_linearizable = true;
   } else if (client.own) {
@@ -110,34 +99,29 @@ Operation Clients::draw(Client& client) {
     operation.command = client.own->command(client.random, operation.id);
     if (!operation.session.empty()) client.to_repeat = operation;
     return operation;
-  } else if (client.again && client.random.chance(settings_.again_ppm)) {
+  } else if (client.again && client.random.chance(load_.again_ppm)) {
     operation.command = *std::exchange(client.again, std::nullopt);
   } else {
     operation.command = service_.command(client.random, operation.id);
   }
   if (operation.kind == Operation::Kind::write) draw_submission(client, operation);
-  if (operation.is_linearizable && client.random.chance(settings_.spread_ppm)) {
+  if (operation.is_linearizable && client.random.chance(load_.spread_ppm)) {
     const NodeId other = anybody(client.random);
     if (cluster_.is_up(other)) operation.at = other;
   }
   return operation;
 }
 
-std::optional<std::string> Clients::draw_query(Client& client) {
-  if ((!client.own && !service_.query) || !client.random.chance(settings_.reads_ppm)) return std::nullopt;
-  return client.own ? client.own->query(client.random) : service_.query(client.random);
-}
-
 void Clients::draw_submission(Client& client, Operation& operation) {
   Random& random = client.random;
-  if (!service_.uses_submit || settings_.submit_ppm == 0 || !random.chance(settings_.submit_ppm)) return;
+  if (!service_.uses_submit || load_.submit_ppm == 0 || !random.chance(load_.submit_ppm)) return;
   const NodeId node = anybody(random);
   if (!cluster_.is_up(node)) return;
-  const bool can_succeed = cluster_.simulation().status(node).leader.has_value();
-  if (must_progress_ ? !can_succeed || settings_.has_few_sessions : !can_succeed && random.chance(800000)) return;
+  const bool can_succeed = simulation_.status(node).leader.has_value();
+  if (must_progress_ ? !can_succeed || load_.has_few_sessions : !can_succeed && random.chance(800000)) return;
   operation.at = node;
   operation.is_submitted = true;
-  if (!random.chance(settings_.session_ppm)) return;
+  if (!random.chance(load_.session_ppm)) return;
   if (client.to_repeat && !writes_after_ && random.chance(400000)) {
     const std::uint64_t id = operation.id;
     operation = *client.to_repeat;
@@ -146,7 +130,7 @@ void Clients::draw_submission(Client& client, Operation& operation) {
     operation.is_repeat = true;
     return;
   }
-  if (random.chance(settings_.has_few_sessions ? 200000 : 10000)) {
+  if (random.chance(load_.has_few_sessions ? 200000 : 10000)) {
     ++client.generation;
     client.sequence = 0;
   }
@@ -157,28 +141,27 @@ void Clients::draw_submission(Client& client, Operation& operation) {
 }
 
 void Clients::send(const Operation& operation) {
-  Simulation& simulation = cluster_.simulation();
   const auto done = [this, id = operation.id](std::error_code error, Applied applied) {
     on_answer(id, error, std::move(applied));
   };
   if (operation.is_submitted) {
     SubmitOptions options;
-    options.timeout = settings_.timeout;
+    options.timeout = load_.timeout;
     options.client = operation.session;
     options.sequence = operation.sequence;
     options.since = operation.since;
-    return simulation.submit(operation.at, operation.command, std::move(options), done);
+    return simulation_.submit(operation.at, operation.command, std::move(options), done);
   }
   if (operation.kind == Operation::Kind::write) {
     ProposeOptions options;
-    options.timeout = settings_.timeout;
-    return simulation.propose(operation.at, operation.command, std::move(options), done);
+    options.timeout = load_.timeout;
+    return simulation_.propose(operation.at, operation.command, std::move(options), done);
   }
   ReadOptions options;
-  options.timeout = settings_.timeout;
+  options.timeout = load_.timeout;
   options.consistency = operation.is_linearizable ? Consistency::linearizable : Consistency::local;
-  if (operation.kind == Operation::Kind::read) return simulation.query(operation.at, operation.query, options, done);
-  simulation.read_index(operation.at, options, [done](std::error_code error, LogIndex index) {
+  if (operation.kind == Operation::Kind::read) return simulation_.query(operation.at, operation.query, options, done);
+  simulation_.read_index(operation.at, options, [done](std::error_code error, LogIndex index) {
     Applied applied;
     applied.index = index;
     done(error, std::move(applied));
@@ -187,20 +170,17 @@ void Clients::send(const Operation& operation) {
 
 void Clients::on_answer(std::uint64_t id, std::error_code error, Applied applied) {
   const auto found = requests_.find(id);
-  if (found == requests_.end()) {
-    if (on_broken) on_broken("operation " + std::to_string(id) + " completed twice, or after its node had crashed");
-    return;
-  }
+  if (found == requests_.end())
+    return fail("iX1", fmt::format("operation {} completed twice, or after its node had crashed", id));
   const Request request = std::move(found->second);
   requests_.erase(found);
   if (!error && writes_after_ && id > *writes_after_) writes_after_.reset();
   if (!error) acknowledged_ = std::max(acknowledged_, applied.index);
-  if (error == errc::session_expired && !settings_.has_few_sessions && on_broken) {
-    on_broken(fmt::format("the session of operation {} has expired, although the table has room", id));
-  }
+  if (error == errc::session_expired && !load_.has_few_sessions)
+    fail("iX1", fmt::format("the session of operation {} has expired, although the table has room", id));
   const Outcome outcome{error, std::move(applied)};
-  misuse.check(request.operation, error);
-  if (!error && !is_stopped_ && !must_progress_) misuse.follow(request.operation, outcome.applied.index);
+  misuse_.check(request.operation, error);
+  if (!error && !is_stopped_ && !must_progress_) misuse_.follow(request.operation, outcome.applied.index);
   for (Watcher* watcher : watchers_) watcher->on_ended(request.operation, outcome);
   if (clients_[request.client].waits_for != id) return;
   tell(request.client, request.operation, outcome);
@@ -243,8 +223,7 @@ void Clients::tell(std::size_t index, const Operation& operation, const Outcome&
   // Not inside of the node, which must not see an exception of the client.
   agenda_.in({}, [this, index, id = operation.id, result = std::move(result)] {
     const std::string sentence = clients_[index].own->on_result(result);
-    if (sentence.empty() || !on_wrong_result) return;
-    on_wrong_result(fmt::format("client {}, operation {}: {}", clients_[index].id, id, sentence));
+    if (!sentence.empty()) fail("iR4", fmt::format("client {}, operation {}: {}", clients_[index].id, id, sentence));
   });
 }
 
@@ -254,12 +233,12 @@ void Clients::go_on(std::size_t index, const Operation& operation, std::error_co
   if (!error) {
     ++completed_;
     client.has_progressed = true;
-    client.due += settings_.interval;
+    client.due += load_.interval;
   } else {
     if (operation.kind == Operation::Kind::write) client.again = operation.command;
     if (operation.at == client.target) follow_hint(client, error);
-    client.not_before = agenda_.now() + client.random.between(milliseconds(5), settings_.retry_max);
-    if (!settings_.keeps_pace) client.due = std::max(client.due, client.not_before);
+    client.not_before = agenda_.now() + client.random.between(milliseconds(5), load_.retry_max);
+    if (!load_.keeps_pace) client.due = std::max(client.due, client.not_before);
   }
   next(index);
 }
@@ -268,7 +247,7 @@ void Clients::follow_hint(Client& client, std::error_code error) {
   const NodeId asked = client.target;
   client.target = anybody(client.random);
   if (error != condition::redirect || !cluster_.is_up(asked)) return;
-  if (const auto leader = cluster_.simulation().status(asked).leader) client.target = *leader;
+  if (const auto leader = simulation_.status(asked).leader) client.target = *leader;
 }
 
 void Clients::on_crash(NodeId node) {

@@ -6,13 +6,11 @@
 // such a client repeats only named requests of submit(), which it also does to settle an unknown outcome.
 #pragma once
 
-#include "run/agenda.hpp"
 #include "run/cluster.hpp"
 #include "run/workloads/session_misuse.hpp"
 #include "simulation/watcher.hpp"
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -23,10 +21,9 @@
 
 namespace libraft::testkit {
 
-class Clients {
+class Clients : private Part {
  public:
-  Clients(const Service& service, Cluster& cluster, Agenda& agenda, const Settings& settings,
-          std::vector<Watcher*> watchers);
+  Clients(Cluster& cluster, std::vector<Watcher*> watchers);
 
   void begin();
   /// Starts no more operations. Those in flight complete.
@@ -56,11 +53,6 @@ class Clients {
   [[nodiscard]] TimePoint oldest_at(const std::set<NodeId>& nodes) const;
   /// Describes the oldest open request.
   [[nodiscard]] std::string oldest_request() const;
-  /// Called with a description if a request completes twice.
-  std::function<void(std::string)> on_broken;
-  /// Called with a description if a ServiceClient objects to a result.
-  std::function<void(std::string)> on_wrong_result;
-  SessionMisuse misuse;
 
  private:
   struct Client {
@@ -89,7 +81,6 @@ class Clients {
   void next(std::size_t client);
   void invoke(std::size_t client);
   [[nodiscard]] Operation draw(Client& client);
-  [[nodiscard]] std::optional<std::string> draw_query(Client& client);
   /// Lets a write use submit(), if the settings and the state of the cluster allow it.
   void draw_submission(Client& client, Operation& operation);
   void send(const Operation& operation);
@@ -99,12 +90,10 @@ class Clients {
   /// Schedules the client's next operation.
   void go_on(std::size_t client, const Operation& operation, std::error_code error);
   void follow_hint(Client& client, std::error_code error);
-  [[nodiscard]] NodeId anybody(Random& random) const;
+  [[nodiscard]] NodeId anybody(Random& random) const { return preferred_[random.below(preferred_.size())]; }
 
-  const Service& service_;
-  Cluster& cluster_;
-  Agenda& agenda_;
-  const ClientSettings& settings_;
+  const ClientSettings& load_ = settings_.clients;
+  SessionMisuse misuse_{cluster_};
   const std::vector<Watcher*> watchers_;
   std::vector<Client> clients_;
   std::map<std::uint64_t, Request> requests_;  // by operation

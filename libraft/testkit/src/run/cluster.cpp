@@ -2,15 +2,11 @@
 
 #include "run/trace.hpp"
 #include "simulation/node_access.hpp"
-#include "simulation/simulated_disk.hpp"
-#include "simulation/simulated_log.hpp"
 #include "simulation/simulated_network.hpp"
 
 #include <libraft/status.hpp>
 
 #include <fmt/format.h>
-
-#include <utility>
 
 namespace libraft::testkit {
 namespace {
@@ -43,12 +39,6 @@ Result<std::string> state_of(StateMachine& machine) {
   return std::move(sink.text);
 }
 
-std::unique_ptr<Model> make_model(const Service& service, FileSystem& files) {
-  if (service.key_value) return std::make_unique<KeyValueModel>(*service.key_value);
-  if (service.model) return std::make_unique<ReplayModel>(service.model());
-  return std::make_unique<ReplayModel>(service.durable_machine ? service.durable_machine(files) : service.machine());
-}
-
 // A snapshot also holds the replies of sessions, which a durable state machine loses in a restart. With a DurableState,
 // a stored snapshot holds nothing else.
 DescribeState state_describer(const Service& service, Cluster* cluster, bool holds_log) {
@@ -62,7 +52,9 @@ DescribeState state_describer(const Service& service, Cluster* cluster, bool hol
       return std::nullopt;
     };
     // The description could meet the fault itself.
-    if (cluster->has_had_state_fault(id) && state_disk_of(cluster->simulation(), id).may_refuse_writes()) return skip();
+    if (!cluster->settings().has_state_in_memory && cluster->has_had_state_fault(id) &&
+        state_disk_of(cluster->simulation(), id).may_refuse_writes())
+      return skip();
     auto state = cluster->state_of(id);
     if (!state || (service.durable_machine && cluster->simulation().state_machine_disk(id).power_is_off()))
       return skip();
@@ -70,40 +62,34 @@ DescribeState state_describer(const Service& service, Cluster* cluster, bool hol
   };
 }
 
-Cluster::Cluster(const Service& service, const Settings& settings, Cluster* first, GroupId group)
+Cluster::Cluster(const Service& service, const Settings& settings, Verdicts& verdicts)
     : service_(service),
-      first_(first),
-      loses_writes_(settings.faults.contains(Fault::lost_writes)),
-      starts_lazily_(settings.starts_lazily),
+      settings_(settings),
       has_disks_(!service.memory),
       can_salvage_(has_disks_ && is_salvageable(service.storage)),
       patience_(settings.simulation.core.torn_write_patience),
       accepts_losses_(settings.accepts_losses),
       first_voters_(settings.simulation.first_voters != 0 ? settings.simulation.first_voters
                                                           : settings.simulation.nodes),
-      simulation_(has_disks_
-                      ? Simulation(
-                            options_of(settings), [this](NodeId id) { return make_machine(id); }, service.storage)
-                      : Simulation(
-                            options_of(settings), [this](NodeId id) { return make_machine(id); }, memory_of(service))) {
+      simulation_(has_disks_ ? Simulation(
+                                   options(), [this](NodeId id) { return make_machine(id); }, service.storage)
+                             : Simulation(
+                                   options(), [this](NodeId id) { return make_machine(id); }, memory_of(service))),
+      agenda_(simulation_, verdicts) {
   for (std::uint64_t id = 1; id <= settings.simulation.nodes; ++id) {
     ids_.push_back({id});
     lives_[{id}] = 0;
   }
-  if (first != nullptr) add_group(first->simulation_, simulation_, group);
   set_limits(simulation_, settings.limits_of);
   if (accepts_losses_) simulation_.at(simulation_.now() + patience_ / 4, [this] { accept_losses(); });
-  if (first != nullptr) return;
-  if (settings.hosts) make_hosts(simulation_, *settings.hosts);
   simulation_.set_network(settings.links);
   for (const NodeId id : ids_) {
     const MachineSettings& machine = settings.machines.at(id.value - 1);
     if (machine.skew != Duration::zero()) simulation_.jump_clock(id, machine.skew);
     if (machine.drift_ppm != 0) simulation_.set_clock_drift(id, machine.drift_ppm);
     if (machine.timer_delay != Duration::zero()) simulation_.set_timer_delay(id, machine.timer_delay);
-    if (settings.faults.contains(Fault::address))
-      network_of(simulation_).set_place(id, "node-" + std::to_string(id.value));
-    const bool may_garble = has_disks_ && !settings.hosts && settings.faults.contains(Fault::garbled_sector);
+    if (settings.faults.contains(Fault::address)) network_of(simulation_).set_place(id, address_of(id));
+    const bool may_garble = has_disks_ && settings.faults.contains(Fault::garbled_sector);
     if (may_garble && service.storage.survives_garbled_blocks &&
         stream(settings.seed, Purpose::blocks, id.value).chance(250000)) {
       disk_of(simulation_, id).files().set_block_bytes(8192);
@@ -122,21 +108,20 @@ void Cluster::accept_losses() {
 }
 
 std::unique_ptr<StateMachine> Cluster::make_machine(NodeId id) {
-  auto machine = has_durable_machines() ? open_durable_machine(id) : service_.machine();
+  auto machine =
+      has_durable_machines() ? open_durable_machine(service_, state_disk_of(simulation_, id)) : service_.machine();
   machines_[id] = machine.get();
-  return with_quirk(std::move(machine), id, quirks_[id] = {}, starts_lazily_);
+  return with_quirk(std::move(machine), id, quirks_[id] = {}, settings_.starts_lazily);
 }
 
-// A service that cannot open its state starts no node, so the faults of that disk spare this call.
-std::unique_ptr<StateMachine> Cluster::open_durable_machine(NodeId id) {
-  SimulatedDisk& disk = state_disk_of(simulation_, id);
+std::unique_ptr<StateMachine> open_durable_machine(const Service& service, SimulatedDisk& disk) {
   // After a stop that has timed out, a power failure may still be pending, or may have struck the old destructor.
   disk.forget_faults();
   if (disk.files().power_is_off()) disk.crash(Unsynced::drawn);
-  if (!disk.has_had_fault()) return service_.durable_machine(disk.files());
+  if (!disk.has_had_fault()) return service.durable_machine(disk.files());
   const Result<std::uint64_t> bytes_left = disk.files().free_bytes("/");
   const bool is_full = disk.free();
-  auto machine = service_.durable_machine(disk.files());
+  auto machine = service.durable_machine(disk.files());
   if (is_full && bytes_left) disk.fill(*bytes_left);
   disk.begin_life();
   return machine;
@@ -146,28 +131,26 @@ bool Cluster::has_had_state_fault(NodeId id) {
   return has_state_disk_faults() && state_disk_of(simulation_, id).has_had_fault();
 }
 
-bool Cluster::is_state_disk_to_blame(NodeId id, const Failure& failure) {
+bool fits_state_disk(const Failure& failure) {
   // A node cannot repair its storage while a restore waits for space.
-  const bool fits = failure.error == errc::state_machine_failed || failure.error == errc::io_error ||
-                    failure.error == errc::no_space || failure.error == errc::corrupt_data;
-  return fits && has_had_state_fault(id);
+  return failure.error == errc::state_machine_failed || failure.error == errc::io_error ||
+         failure.error == errc::no_space || failure.error == errc::corrupt_data;
 }
 
-SimulationOptions Cluster::options_of(const Settings& settings) const {
-  SimulationOptions options = settings.simulation;
-  options.adjust = [this, adjust = settings.simulation.adjust](NodeId id, NodeOptions& node) {
-    if (adjust) adjust(id, node);
+bool Cluster::is_state_disk_to_blame(NodeId id, const Failure& failure) {
+  return fits_state_disk(failure) && has_had_state_fault(id);
+}
+
+SimulationOptions Cluster::options() const {
+  SimulationOptions own = settings_.simulation;
+  own.adjust = [this](NodeId id, NodeOptions& node) {
+    if (settings_.simulation.adjust) settings_.simulation.adjust(id, node);
     node.core.torn_write_patience = accepts_losses_ ? CoreOptions{}.torn_write_patience : patience_;
     node.cluster_exists = told_.contains(id);
     if (const auto given = given_.find(id); given != given_.end()) node.bootstrap = given->second;
     if (adjust_last) adjust_last(node);
   };
-  return options;
-}
-
-bool Cluster::has_unread_damage(NodeId id) const {
-  const SimulatedLog* const log = find_log(simulation_, id);
-  return log != nullptr && log->has_unread_damage();
+  return own;
 }
 
 void Cluster::slow_disk_for_good(NodeId id) {
@@ -181,10 +164,15 @@ void Cluster::stop_obstacle(NodeId id, Waiver waiver) {
   obstacle_stopped_at_ = simulation().now();
 }
 
-void Cluster::stop_slow_leader(Cluster& group) {
-  const NodeId leader = group.simulation().leader();
-  if ((group.has_durable_machines() || group.starts_lazily_) && slow_.erase(leader) != 0)
+void Cluster::stop_slow_leader() {
+  const NodeId leader = simulation_.leader();
+  if ((has_durable_machines() || settings_.starts_lazily) && slow_.erase(leader) != 0)
     stop_obstacle(leader, Waiver::slow_leader_stopped);
+}
+
+void Cluster::heal_network() {
+  simulation_.set_network({.delay_max = settings_.simulation.message_delay_max});
+  simulation_.heal();
 }
 
 void Cluster::tell(NodeId id, bool cluster_exists) {

@@ -1,56 +1,17 @@
 #include "run/nemesis.hpp"
 
 #include "simulation/node_access.hpp"
-#include "simulation/simulated_log.hpp"
 
 #include <libraft/error.hpp>
 #include <libraft/status.hpp>
 
 #include <algorithm>
-#include <utility>
 
 namespace libraft::testkit {
 namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
-using Links = std::vector<std::pair<NodeId, NodeId>>;
-
-/// The links between the nodes in the group and all other nodes, in both directions.
-Links between(const std::vector<NodeId>& ids, std::uint64_t group) {
-  Links links;
-  const auto is_in = [&](NodeId id) { return (group >> (id.value - 1) & 1) != 0; };
-  for (const NodeId from : ids) {
-    for (const NodeId to : ids) {
-      if (is_in(from) != is_in(to)) links.emplace_back(from, to);
-    }
-  }
-  return links;
-}
-
-Links to_or_from(const std::vector<NodeId>& ids, NodeId node, bool is_incoming) {
-  Links links;
-  for (const NodeId other : ids) {
-    if (other == node) continue;
-    links.emplace_back(is_incoming ? std::pair(other, node) : std::pair(node, other));
-  }
-  return links;
-}
-
-/// The links that do not belong to the ring. In a ring of five nodes, each node sees a different majority. Three nodes
-/// form a chain.
-Links beside_ring(const std::vector<NodeId>& ids) {
-  Links links;
-  const std::size_t count = ids.size();
-  for (std::size_t a = 0; a < count; ++a) {
-    for (std::size_t b = 0; b < count; ++b) {
-      const std::size_t distance = a > b ? a - b : b - a;
-      const bool are_neighbours = distance <= 1 || (count > 3 && distance == count - 1);
-      if (!are_neighbours) links.emplace_back(ids[a], ids[b]);
-    }
-  }
-  return links;
-}
 
 /// Draws the strength of a fault, with equal chances for all orders of magnitude.
 std::uint32_t strength(const FaultEvent& event, std::uint32_t low, std::uint32_t high) {
@@ -63,7 +24,7 @@ void Nemesis::begin(const Plan& plan) {
   // The first leader must choose its versions without the answer of this node.
   Random random = stream(settings_.seed, Purpose::late_start);
   const std::vector<NodeId>& ids = cluster_.ids();
-  const bool has_versions = settings_.faults.contains(Fault::upgrade) || settings_.faults.contains(Fault::old_data);
+  const bool has_versions = settings_.has(Fault::upgrade) || settings_.has(Fault::old_data);
   if (has_versions && ids.size() >= 3 && random.chance(400000)) {
     const NodeId late = ids[random.below(ids.size())];
     crash_for(late, random.between(Duration::zero(), settings_.under_faults / 2));
@@ -88,16 +49,14 @@ void Nemesis::later(Duration duration, std::function<void()> action) {
 
 NodeId Nemesis::node_or_leader(NodeId wanted, std::uint64_t draw) const {
   if (wanted != NodeId{}) return wanted;
-  const NodeId leader = cluster_.simulation().leader();
+  const NodeId leader = simulation_.leader();
   return leader != NodeId{} ? leader : cluster_.ids()[(draw >> 8) % cluster_.ids().size()];
 }
 
 void Nemesis::strike(const FaultEvent& event) {
   const Target target = target_of(event, cluster_.ids().size());
   const NodeId node = node_or_leader(target.node, event.draw);
-  if (needs_hosts(event.fault)) {
-    if (strike_group(event)) count(event.fault);
-  } else if (strikes_state_disk(event.fault)) {
+  if (strikes_state_disk(event.fault)) {
     strike_state(event, node);
   } else if (event.fault < Fault::crash) {
     strike_links(event, target, node);
@@ -121,66 +80,59 @@ void Nemesis::strike(const FaultEvent& event) {
 void Nemesis::strike_links(const FaultEvent& event, const Target& target, NodeId node) {
   const std::vector<NodeId>& ids = cluster_.ids();
   if (ids.size() < 2) return;
-  Simulation& simulation = cluster_.simulation();
   const NodeId other = target.other != node ? target.other : ids[node.value % ids.size()];
   switch (event.fault) {
-    case Fault::partition: {
-      const std::uint64_t group = target.group != 0 ? target.group : std::uint64_t{1} << (node.value - 1);
+    case Fault::partition:
       report(event.fault, target.group != 0 ? NodeId{} : node);
-      return cut_for(between(ids, group), event.lasts);
-    }
+      break;
     case Fault::one_way:
       report(event.fault, node, {}, target.is_incoming ? "does not receive" : "cannot send");
-      return cut_for(to_or_from(ids, node, target.is_incoming), event.lasts);
+      break;
     case Fault::partial:
       report(event.fault, node, other);
-      return cut_for({{node, other}, {other, node}}, event.lasts);
+      break;
     case Fault::ring:
       report(event.fault);
-      return cut_for(beside_ring(ids), event.lasts);
+      break;
     case Fault::flapping: {
       const Duration period = event.lasts / static_cast<int>(2 * target.count);
       report(event.fault, node, other);
       for (const auto& link : Links{{node, other}, {other, node}}) {
-        simulation.flap(link.first, link.second, period, period);
-        later(event.lasts, [&simulation, link = link] { simulation.flap(link.first, link.second, {}, {}); });
+        simulation_.flap(link.first, link.second, period, period);
+        later(event.lasts, [this, link = link] { simulation_.flap(link.first, link.second, {}, {}); });
       }
       return;
     }
-    case Fault::slow_link: {
-      LinkFaults slow = settings_.links;
-      slow.delay_min = slow.delay_max * 10;
-      slow.delay_max = slow.delay_max * 50;
+    case Fault::slow_link:
       report(event.fault, node, other);
-      simulation.set_link(node, other, slow);
-      return later(event.lasts, [this, node, other] { cluster_.simulation().set_link(node, other, settings_.links); });
-    }
+      simulation_.set_link(node, other, slowed(settings_.links));
+      return later(event.lasts, [this, node, other] { simulation_.set_link(node, other, settings_.links); });
     default:
       return clog_for(event, target, other);
   }
+  cut_for(links_cut_by(event.fault, ids, {node, other, target.group, 0, target.is_incoming}), event.lasts);
 }
 
 // Clogs one link, or all links to a node one by one, which are then released in the opposite order.
 void Nemesis::clog_for(const FaultEvent& event, const Target& target, NodeId node) {
-  Simulation& simulation = cluster_.simulation();
   count(event.fault);
   const Links all = to_or_from(cluster_.ids(), node, true);
   const std::size_t count = target.count > 3 ? all.size() : 1;
   for (std::size_t i = 0; i < count; ++i) {
     const auto& link = all[i];
     const Duration step = event.lasts / static_cast<int>(4 * count) * static_cast<int>(i);
-    later(step, [&simulation, link = link] { simulation.clog(link.first, link.second); });
-    later(event.lasts - step, [&simulation, link = link] { simulation.release(link.first, link.second); });
+    later(step, [this, link = link] { simulation_.clog(link.first, link.second); });
+    later(event.lasts - step, [this, link = link] { simulation_.release(link.first, link.second); });
   }
 }
 
 void Nemesis::cut(NodeId from, NodeId to, int difference) {
   int& count = cuts_[{from, to}];
   count += difference;
-  cluster_.simulation().cut(from, to, count > 0);
+  simulation_.cut(from, to, count > 0);
 }
 
-void Nemesis::cut_for(const std::vector<std::pair<NodeId, NodeId>>& links, Duration duration) {
+void Nemesis::cut_for(const Links& links, Duration duration) {
   for (const auto& [from, to] : links) cut(from, to, 1);
   later(duration, [this, links] {
     for (const auto& [from, to] : links) cut(from, to, -1);
@@ -190,7 +142,6 @@ void Nemesis::cut_for(const std::vector<std::pair<NodeId, NodeId>>& links, Durat
 // Processes.
 
 void Nemesis::strike_process(const FaultEvent& event, const Target& target, NodeId node) {
-  Simulation& simulation = cluster_.simulation();
   if (event.fault == Fault::power_cut || event.fault == Fault::late_boots) {
     report(event.fault);
     const CoreOptions& core = settings_.simulation.core;
@@ -210,7 +161,7 @@ void Nemesis::strike_process(const FaultEvent& event, const Target& target, Node
       return crash_for(node, event.lasts);
     case Fault::crash_in_write:
       if (cluster_.has_durable_machines() && (!cluster_.has_disks() || Random(event.draw, 1).chance(500000))) {
-        FaultFileSystem& files = simulation.state_machine_disk(node);
+        FaultFileSystem& files = simulation_.state_machine_disk(node);
         files.power_off_at(files.calls() + Random(event.draw, 2).log_between(1, 32));
         in_write_[node] = event.lasts;
         return;
@@ -219,12 +170,10 @@ void Nemesis::strike_process(const FaultEvent& event, const Target& target, Node
         count(event.fault);
         return crash_for(node, event.lasts);
       }
-      if (Random random(event.draw, 3); settings_.hosts && random.chance(700000)) {
-        log_of(simulation, node).power_off_in_large_turn(random.chance(600000) ? 1 : random.between(2, 12));
-      } else if (target.is_after_rename) {
-        simulation.crash_after_file_call(node, FileCall::rename, target.count);
+      if (target.is_after_rename) {
+        simulation_.crash_after_file_call(node, FileCall::rename, target.count);
       } else {
-        simulation.crash_at_file_call(node, target.count);
+        simulation_.crash_at_file_call(node, target.count);
       }
       in_write_[node] = event.lasts;
       return doom(node);
@@ -234,10 +183,10 @@ void Nemesis::strike_process(const FaultEvent& event, const Target& target, Node
     case Fault::pause:
       count(event.fault);
       hold(node, event.lasts, false);
-      if (!settings_.faults.contains(Fault::suspend) || Random(event.draw, 1).chance(250000)) return;
+      if (!settings_.has(Fault::suspend) || Random(event.draw, 1).chance(250000)) return;
       report(Fault::suspend, node);
       caretaker_.postpone(event.lasts);
-      return suspend_clock(simulation, node);
+      return suspend_clock(simulation_, node);
     case Fault::stop:
       count(event.fault);
       return stop_for(node, event.lasts);
@@ -247,8 +196,8 @@ void Nemesis::strike_process(const FaultEvent& event, const Target& target, Node
       return stop_for(node, event.lasts);
     case Fault::slow_node:
       count(event.fault);
-      simulation.slow_down(node, strength(event, 2, 20));
-      return later(event.lasts, [&simulation, node] { simulation.slow_down(node, 1); });
+      simulation_.slow_down(node, strength(event, 2, 20));
+      return later(event.lasts, [this, node] { simulation_.slow_down(node, 1); });
     case Fault::transfer:
       report(event.fault, node);
       return caretaker_.transfer_leadership(node, event.lasts);
@@ -265,7 +214,7 @@ void Nemesis::change_members(const FaultEvent& event, NodeId node) {
   for (const NodeId id : cluster_.first_voters()) {
     if (cluster_.needs_restart(id) && cluster_.is_running(id) && !is_stopping(id)) return stop_for(id, event.lasts);
   }
-  const NodeId leader = cluster_.simulation().leader();
+  const NodeId leader = simulation_.leader();
   const bool is_mistaken = (event.draw >> 40) % 8 == 0;
   const NodeId at = is_mistaken || leader == NodeId{} ? node : leader;
   report(event.fault, at);
@@ -279,28 +228,16 @@ void Nemesis::crash_for(NodeId id, Duration duration) {
   later(duration, [this, id] { restart(id); });
 }
 
-// The log opens within the start, so no event could strike it.
 void Nemesis::restart(NodeId id) {
   fill_before_start(id);
-  const SimulatedLog* const log = find_log(cluster_.simulation(), id);
-  const bool may_strike = log != nullptr && era_ == 0 && settings_.faults.contains(Fault::crash_in_write);
-  Random random = stream(settings_.seed, Purpose::opening, id.value << 32 | cluster_.lives(id));
-  if (!may_strike || cluster_.is_up(id) || !random.chance(log->has_damaged_segment() ? 500000 : 150000)) {
-    return cluster_.start(id);
-  }
-  // The larger numbers reach the nodes while they open and rebuild their storages.
-  const std::uint64_t calls = random.between(1, log->has_damaged_segment() ? 60 : 20);
-  cluster_.simulation().crash_after_file_call(id, FileCall::write_at, calls);
   cluster_.start(id);
-  in_write_[id] = random.log_between(milliseconds(1), milliseconds(500));
-  doom(id);
 }
 
 // Kills a node that takes too long to stop, like a supervisor.
 void Nemesis::stop_for(NodeId id, Duration duration) {
   const std::uint64_t life = cluster_.lives(id);
   stopping_.insert({id, life});
-  cluster_.simulation().begin_stop(id);
+  simulation_.begin_stop(id);
   later(duration, [this, id, life] {
     if (cluster_.lives(id) != life) return;
     if (cluster_.is_up(id)) cluster_.crash(id);
@@ -320,18 +257,16 @@ void Nemesis::crash_again(NodeId id, std::uint64_t times, std::uint64_t draw) {
 void Nemesis::hold(NodeId id, Duration duration, bool is_disk) {
   healed_at_ = std::max(healed_at_, agenda_.now() + duration);
   if (is_disk) {
-    cluster_.simulation().stall_disk(id, duration);
+    simulation_.stall_disk(id, duration);
   } else {
-    cluster_.simulation().pause(id, duration);
+    simulation_.pause(id, duration);
   }
 }
 
 void Nemesis::on_crashed(NodeId id) {
   ++crashes_;
-  cluster_.simulation().forget_disk_faults(id);  // they do not apply to the next life
-  if (era_ == 0 && can_garble() && settings_.faults.contains(Fault::garbled_sector)) {
-    later({}, [this, id] { garble(id); });
-  }
+  simulation_.forget_disk_faults(id);  // they do not apply to the next life
+  if (era_ == 0 && can_garble() && settings_.has(Fault::garbled_sector)) later({}, [this, id] { garble(id); });
   const auto in_write = in_write_.find(id);
   if (in_write == in_write_.end()) return;
   const Duration down = in_write->second;
@@ -350,7 +285,7 @@ void Nemesis::on_sent(const Message& message) {
 }
 
 void Nemesis::on_stopped(NodeId id) {
-  cluster_.simulation().forget_disk_faults(id);  // see on_crashed
+  simulation_.forget_disk_faults(id);  // see on_crashed
   in_write_.erase(id);
 }
 
@@ -361,23 +296,22 @@ void Nemesis::on_failed(NodeId id, const Failure& failure) {
   if (given_up_.contains(id)) return;
   later(milliseconds(300), [this, id, life = cluster_.lives(id), error = failure.error] {
     if (life != cluster_.lives(id)) return;
-    if (cluster_.simulation().is_damaged(id)) cluster_.waive(Waiver::damage_undone);
-    cluster_.simulation().mend(id);
+    if (simulation_.is_damaged(id)) cluster_.waive(Waiver::damage_undone);
+    simulation_.mend(id);
     make_room(id);
     crash_for(id, milliseconds(100));
     if (error != errc::state_machine_ahead) return;
     cluster_.waive(Waiver::state_deleted);
-    cluster_.simulation().state_machine_disk(id).erase_all();
+    simulation_.state_machine_disk(id).erase_all();
   });
 }
 
 // Disks and clocks.
 
 void Nemesis::strike_disk(const FaultEvent& event, NodeId node) {
-  Simulation& simulation = cluster_.simulation();
   if (event.fault == Fault::clock_jump) {
     count(event.fault);
-    return simulation.jump_clock(node, event.lasts);
+    return simulation_.jump_clock(node, event.lasts);
   }
   if (!cluster_.has_disks() || !cluster_.is_running(node)) return;
   if (event.fault == Fault::flip) return flip(node, event);
@@ -388,17 +322,17 @@ void Nemesis::strike_disk(const FaultEvent& event, NodeId node) {
     case Fault::sync_error:
     case Fault::write_error:
       doom(node);
-      return simulation.fail_file_call(node, event.fault == Fault::sync_error ? FileCall::sync : FileCall::write_at,
-                                       errc::io_error, event.draw % 4);
+      return simulation_.fail_file_call(node, event.fault == Fault::sync_error ? FileCall::sync : FileCall::write_at,
+                                        errc::io_error, event.draw % 4);
     case Fault::no_space:
       full_.insert(node);
-      simulation.fill_disk(node, strength(event, 1, 500) - 1);
+      simulation_.fill_disk(node, strength(event, 1, 500) - 1);
       return later(event.lasts, [this, node] { make_room(node); });
     case Fault::disk_stall:
       return hold(node, event.lasts, true);
     default:
-      simulation.slow_disk(node, strength(event, 2, 200));
-      return later(event.lasts, [&simulation, node] { simulation.slow_disk(node, 1); });
+      simulation_.slow_disk(node, strength(event, 2, 200));
+      return later(event.lasts, [this, node] { simulation_.slow_disk(node, 1); });
   }
 }
 
@@ -406,14 +340,13 @@ void Nemesis::strike_disk(const FaultEvent& event, NodeId node) {
 void Nemesis::make_room(NodeId id) {
   if (full_.erase(id) == 0) return;
   doom(id);
-  cluster_.simulation().free_disk(id);
+  simulation_.free_disk(id);
 }
 
 // Recovery.
 
 /// Starts the node if necessary and ends its faults. A pause still lasts.
 void Nemesis::revive(NodeId id) {
-  Simulation& simulation = cluster_.simulation();
   // Without a scrub, only a start is sure to find damage.
   const bool must_look = settings_.scrub_bytes_per_second == 0 && limits_.is_impaired(id);
   // The reader of a backup uses the disk, so the power can fail while the node is paused.
@@ -421,16 +354,16 @@ void Nemesis::revive(NodeId id) {
       cluster_.is_up(id) && (is_stopping(id) || !cluster_.is_running(id) || cluster_.has_lost_power(id) || must_look ||
                              cluster_.quirk(id).fails_restore);
   if (must_look && cluster_.is_running(id)) cluster_.waive(Waiver::restarted_to_find_damage);
-  if (simulation.is_damaged(id)) cluster_.waive(Waiver::damage_undone);
-  if (simulation.is_damaged(id) || must_end) {
+  if (simulation_.is_damaged(id)) cluster_.waive(Waiver::damage_undone);
+  if (simulation_.is_damaged(id) || must_end) {
     cluster_.crash(id);
-    simulation.mend(id);
+    simulation_.mend(id);
   }
-  simulation.forget_disk_faults(id);
+  simulation_.forget_disk_faults(id);
   make_room(id);
-  simulation.slow_down(id, 1);
-  simulation.slow_disk(id, 1);
-  simulation.set_timer_delay(id, {});
+  simulation_.slow_down(id, 1);
+  simulation_.slow_disk(id, 1);
+  simulation_.set_timer_delay(id, {});
   cluster_.start(id);
 }
 
@@ -438,15 +371,14 @@ void Nemesis::settle(const std::set<NodeId>& core, std::uint64_t draw) {
   ++era_;
   Random random(draw, 0);
   in_write_.clear();
-  Simulation& simulation = cluster_.simulation();
-  LinkFaults healthy;
-  healthy.delay_max = settings_.simulation.message_delay_max;
-  simulation.set_network(healthy);
-  simulation.heal();
+  cluster_.heal_network();
   cuts_.clear();
-  heal_state_disks();
+  for (const NodeId id : cluster_.has_state_disk_faults() ? cluster_.ids() : std::vector<NodeId>{}) {
+    state_disk_of(simulation_, id).free();
+    state_disk_of(simulation_, id).forget_faults();
+  }
   for (const NodeId id : core) revive(id);
-  if (settings_.faults.contains(Fault::upgrade)) {
+  if (settings_.has(Fault::upgrade)) {
     for (const NodeId id : core) upgrade_if_refused(id);
   }
   for (const NodeId id : cluster_.ids()) {
@@ -464,7 +396,7 @@ void Nemesis::upgrade_if_refused(NodeId id) {
 }
 
 void Nemesis::stand_still(NodeId id) {
-  cluster_.simulation().pause(id, seconds(1));
+  simulation_.pause(id, seconds(1));
   later(milliseconds(900), [this, id] { stand_still(id); });
 }
 
@@ -485,8 +417,8 @@ void Nemesis::break_for_good(NodeId id, const std::set<NodeId>& core, Random& ra
   const auto cut_all = [&](bool to_others, bool from_others) {
     for (const NodeId other : cluster_.ids()) {
       if (other == id) continue;
-      cluster_.simulation().cut(id, other, to_others || !core.contains(other));
-      cluster_.simulation().cut(other, id, from_others || !core.contains(other));
+      simulation_.cut(id, other, to_others || !core.contains(other));
+      simulation_.cut(other, id, from_others || !core.contains(other));
     }
   };
   // A node that can campaign is harmless only with pre-vote and check-quorum. Otherwise its term grows, and its reply
@@ -494,9 +426,8 @@ void Nemesis::break_for_good(NodeId id, const std::set<NodeId>& core, Random& ra
   const CoreOptions& options = settings_.simulation.core;
   const bool may_campaign = options.pre_vote && options.check_quorum;
   const std::uint64_t kind = random.below(6);
-  if (may_campaign && (kind >= 4 || cluster_.simulation().leader() == id) && impair_for_good(id, random)) {
+  if (may_campaign && (kind >= 4 || simulation_.leader() == id) && impair_for_good(id, random))
     return cut_all(false, false);
-  }
   if (kind == 0) return cluster_.crash(id);
   cluster_.start(id);
   if (kind == 1) {
@@ -520,7 +451,7 @@ void Nemesis::heal_all() {
   in_write_.clear();
   given_up_.clear();
   healed_at_ = std::max(healed_at_, agenda_.now() + seconds(1));
-  cluster_.simulation().heal();
+  simulation_.heal();
   for (const NodeId id : cluster_.ids()) {
     if (releases_.upgrade(id) || cluster_.needs_restart(id)) cluster_.crash(id);
     revive(id);

@@ -1,11 +1,11 @@
 // Nemesis: causes the faults of a plan and ends them.
 #pragma once
 
-#include "run/agenda.hpp"
 #include "run/caretaker.hpp"
 #include "run/cluster.hpp"
-#include "run/faults/machine_limits.hpp"
+#include "run/faults/fault_limits.hpp"
 #include "run/faults/releases.hpp"
+#include "run/faults/strikes.hpp"
 #include "run/plan.hpp"
 #include "simulation/watcher.hpp"
 
@@ -21,17 +21,10 @@
 
 namespace libraft::testkit {
 
-class Nemesis final : public Watcher {
+class Nemesis final : public Watcher, private Part {
  public:
-  Nemesis(Cluster& cluster, Agenda& agenda, Caretaker& caretaker, Releases& releases, const MachineLimits& limits,
-          const DiskStorage& storages, const Settings& settings)
-      : cluster_(cluster),
-        agenda_(agenda),
-        caretaker_(caretaker),
-        releases_(releases),
-        limits_(limits),
-        storages_(storages),
-        settings_(settings) {}
+  Nemesis(Cluster& cluster, Caretaker& caretaker, Releases& releases, const FaultLimits& limits)
+      : Part(cluster), caretaker_(caretaker), releases_(releases), limits_(limits) {}
 
   /// Schedules all events of the plan.
   void begin(const Plan& plan);
@@ -54,8 +47,6 @@ class Nemesis final : public Watcher {
   [[nodiscard]] const std::map<Fault, std::uint64_t>& strikes() const { return strikes_; }
   /// Called for faults that the simulation does not report to its watchers.
   std::function<void(const FaultNote&)> on_strike;
-  /// Causes a fault that needs hosts. Returns false if it did not strike.
-  std::function<bool(const FaultEvent&)> strike_group;
 
   // Watcher: restarts nodes that crashed in a write or failed.
   void on_crashed(NodeId id) override;
@@ -69,12 +60,12 @@ class Nemesis final : public Watcher {
   void strike_links(const FaultEvent& event, const Target& target, NodeId node);
   void strike_process(const FaultEvent& event, const Target& target, NodeId node);
   void strike_disk(const FaultEvent& event, NodeId node);
-  void cut_for(const std::vector<std::pair<NodeId, NodeId>>& links, Duration duration);
+  void cut_for(const Links& links, Duration duration);
   void cut(NodeId from, NodeId to, int difference);
   void clog_for(const FaultEvent& event, const Target& target, NodeId node);
   void change_members(const FaultEvent& event, NodeId node);
   void crash_for(NodeId id, Duration duration);
-  /// Starts a node that a fault has ended. On hosts, the power sometimes fails again while the log opens.
+  /// Starts a node that a fault has ended.
   void restart(NodeId id);
   void stop_for(NodeId id, Duration duration);
   void crash_again(NodeId id, std::uint64_t times, std::uint64_t draw);
@@ -100,11 +91,8 @@ class Nemesis final : public Watcher {
   bool impair_for_good(NodeId id, Random& random);
   void lose_large_from(NodeId id, bool is_losing);
   void hang_for_good(NodeId id);
-
-  // nemesis_state.cpp: faults of the disk of a durable state machine.
+  /// Strikes the disk of a durable state machine.
   void strike_state(const FaultEvent& event, NodeId node);
-  void free_state_disks(NodeId id);
-  void heal_state_disks();
 
   // nemesis_data.cpp: faults that destroy stored data.
   void strike_data(const FaultEvent& event, const Target& target, NodeId node);
@@ -116,7 +104,7 @@ class Nemesis final : public Watcher {
   [[nodiscard]] bool can_garble() const;
   void garble(NodeId id);
   void rot_snapshot(NodeId follower, const FaultEvent& event);
-  void restore_later(NodeId id, const FaultEvent& event, const MachineLimits::Backups& backups, int attempts);
+  void restore_later(NodeId id, const FaultEvent& event, const Backup& backup, int attempts);
   void swap_disk(NodeId id, const FaultEvent& event, std::uint64_t times);
   /// Often crashes the leader just before a node returns that was struck by `event`.
   void ambush(const FaultEvent& event);
@@ -124,13 +112,9 @@ class Nemesis final : public Watcher {
   bool corrupt(NodeId id, Fault fault, const std::vector<Corruption>& corruptions);
   bool flip_in(NodeId id, Fault fault, DiskPart part, Random& random);
 
-  Cluster& cluster_;
-  Agenda& agenda_;
   Caretaker& caretaker_;
   Releases& releases_;
-  const MachineLimits& limits_;
-  const DiskStorage& storages_;
-  const Settings& settings_;
+  const FaultLimits& limits_;
   std::uint64_t era_ = 0;  // actions from an older era are cancelled
   TimePoint healed_at_{};
   std::map<std::pair<NodeId, NodeId>, int> cuts_;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <ranges>
 #include <tuple>
 
 namespace libraft::testkit {
@@ -56,11 +57,6 @@ Rhythm rhythm_of(Fault fault, bool fixed_profile) {
     case Fault::snapshot_rot:
     case Fault::old_copy:
       return {seconds(5), seconds(40), milliseconds(200), seconds(5)};
-    case Fault::group_restart:
-    case Fault::group_discard:
-      return {seconds(3), seconds(15), milliseconds(1), seconds(5)};
-    case Fault::group_turnover:
-      return {seconds(8), seconds(30), milliseconds(1), seconds(5)};
     case Fault::state_error:
     case Fault::state_no_space:
       return {seconds(3), seconds(20), milliseconds(200), seconds(10)};
@@ -123,7 +119,6 @@ std::string target_text(const FaultEvent& event, std::size_t nodes) {
     case Fault::ring:
     case Fault::power_cut:
     case Fault::late_boots:
-    case Fault::group_turnover:
       return "all";
     case Fault::crash_after_vote:
       return fmt::format("{} voters", target.count);
@@ -145,13 +140,10 @@ std::string target_text(const FaultEvent& event, std::size_t nodes) {
 
 Plan plan_of(const Settings& settings, const SimulateOptions& options) {
   Plan plan;
-  for (std::size_t i = kFaultsOfTheWholeRun; i < kFaults; ++i) {
-    const auto fault = static_cast<Fault>(i);
-    const bool is_planned =
-        needs_hosts(fault) ? options.hosts : fault != Fault::wiped_founders && fault < Fault::address;
-    if (is_planned || strikes_state_disk(fault) || fault == Fault::backup || fault == Fault::late_boots) {
+  for (const Fault fault : kFaultKinds | std::views::transform(&KindOfFault::fault)) {
+    const bool is_planned = fault >= Fault::partition && fault < Fault::address && fault != Fault::wiped_founders;
+    if (is_planned || strikes_state_disk(fault) || fault == Fault::backup || fault == Fault::late_boots)
       add_events(plan, settings.seed, fault, options.fixed_profile);
-    }
   }
   std::sort(plan.begin(), plan.end(),
             [](const auto& a, const auto& b) { return std::tie(a.at, a.fault) < std::tie(b.at, b.fault); });

@@ -5,7 +5,6 @@
 #include "run/settings.hpp"
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 

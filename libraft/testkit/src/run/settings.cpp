@@ -1,16 +1,12 @@
 // Draws swarm configurations: each fault is on or off, and each option has any value that `validate` allows.
 #include "run/settings.hpp"
 
-#include "placed/placed_run.hpp"
-#include "run/hosts/host_settings.hpp"
-
 #include <libraft/error.hpp>
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
-#include <algorithm>
-#include <functional>
+#include <array>
+#include <bit>
 
 namespace libraft::testkit {
 namespace {
@@ -20,103 +16,6 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr std::size_t kJobsMax = 1024;  // each is a thread
-
-struct KindOfFault {
-  std::string_view name;
-  std::string_view description;
-  std::uint32_t on_ppm;  // in swarm configurations
-  bool is_in_fixed;      // part of the fixed profile
-};
-
-constexpr std::array<KindOfFault, kFaults> kKinds{{
-    {"network.loss", "messages are lost", 600000, true},
-    {"network.burst_loss", "messages are lost, many in a row", 250000, false},
-    {"network.duplication", "messages arrive twice", 500000, true},
-    {"network.delay", "messages are slow and overtake each other", 500000, true},
-    {"network.delay_tail", "a few messages are very slow", 350000, false},
-    {"network.corruption", "bits of messages flip", 300000, false},
-    {"network.truncation", "messages are truncated", 200000, false},
-    {"disk.lost_writes", "a crash loses unsynced data and tears writes", 800000, true},
-    {"process.slow_work", "all work of the nodes takes longer", 300000, false},
-    {"clock.skew", "clocks start at different times", 500000, true},
-    {"clock.drift", "clocks run up to 20 % too fast or too slow", 400000, false},
-    {"clock.late_timers", "timers fire late", 250000, false},
-    {"options.mixed", "each node has different options", 300000, false},
-    {"network.partition", "a group of nodes is cut off, sometimes only the leader", 500000, true},
-    {"network.one_way", "a node can send but not receive, or receive but not send", 400000, true},
-    {"network.partial", "two nodes cannot reach each other, but all others reach both", 400000, false},
-    {"network.ring", "each node reaches only its two neighbours", 250000, false},
-    {"network.flapping", "a link fails and recovers again and again", 300000, false},
-    {"network.clog", "links hold messages back and deliver them much later", 300000, false},
-    {"network.slow_link", "a link is slow", 250000, false},
-    {"process.crash", "a node crashes and restarts", 700000, true},
-    {"process.crash_in_write", "a node loses power in the middle of a write, or soon after it renames a file", 500000,
-     true},
-    {"process.crash_loop", "a node crashes again while it recovers", 250000, false},
-    {"process.power_cut", "all nodes lose power at once", 250000, false},
-    {"process.pause", "a node freezes for a while", 500000, true},
-    {"process.slow", "a node is slow", 250000, false},
-    {"request.transfer", "the leader is asked to transfer leadership", 400000, false},
-    {"request.snapshot", "a node is asked to take a snapshot", 300000, false},
-    {"disk.sync_error", "a sync fails", 250000, false},
-    {"disk.write_error", "a write fails", 250000, false},
-    {"disk.no_space", "a disk is full for a while", 250000, false},
-    {"disk.stall", "a disk does not respond for a while", 250000, false},
-    {"disk.slow", "a disk is slow", 250000, false},
-    {"disk.flip", "a bit flips on a disk", 300000, false},
-    {"clock.jump", "a clock jumps forward", 250000, false},
-    {"process.stop", "a node stops cleanly and restarts", 300000, false},
-    {"disk.lost_entries", "a node loses the end of its log and restarts", 0, false},
-    {"request.membership", "an administrator changes the members, and some nodes join later", 500000, false},
-    {"disk.wiped", "a node crashes, loses its whole disk and restarts with an empty one", 300000, false},
-    {"process.upgrade", "nodes run different releases, and restart with newer or older ones", 350000, false},
-    {"disk.rot", "bits flip and pages turn to zeros in any file, on one node or many, running or not", 300000, false},
-    {"disk.lost_tail", "the end of a log is damaged or deleted after a clean stop or idle time", 250000, false},
-    {"disk.garbled_sector", "a power failure garbles a whole sector that was being written", 250000, false},
-    {"disk.snapshot_rot", "the snapshot of the leader is damaged just before a follower needs it", 200000, false},
-    {"disk.old_copy", "a node starts from a rolled-back disk", 250000, false},
-    {"disk.deleted_folder", "the folder of a running node is deleted", 150000, false},
-    {"disk.swapped", "two incarnations of a node take turns", 150000, false},
-    {"disk.wiped_founders", "at the end, a majority of the first members starts again with empty disks", 300000, false},
-    {"process.crash_after_vote", "the leader crashes, and the next voters restart just after their votes", 200000,
-     false},
-    {"network.large_loss", "the heartbeats of a node arrive, but its entries and snapshots do not", 300000, false},
-    {"process.hung_state_machine", "a state machine does not return for a while", 300000, false},
-    {"disk.small_volume", "a volume or a hidden quota is so small that the node's own data fill it", 300000, false},
-    {"members.address", "at the end, members move, and an administrator states wrong addresses", 0, false},
-    {"process.divergence", "the members compare their replicas, and at the end some of them diverge", 250000, false},
-    {"options.sleep", "the nodes sleep whenever they are idle", 250000, false},
-    {"options.preferred_leader", "one node is the preferred leader", 200000, false},
-    {"disk.async_writes", "the storages write without blocking a strand", 300000, false},
-    {"group.restart", "on hosts: the node of one group stops and restarts, while its host goes on", 700000, false},
-    {"group.discard", "on hosts: one host removes a group and creates it again", 700000, false},
-    {"group.turnover", "on hosts: all hosts remove a group for good, and create a new one", 700000, false},
-    {"disk.state_error", "a call fails on the disk of a durable state machine", 80000, false},
-    {"disk.state_no_space", "the disk of a durable state machine is full for a while", 80000, false},
-    {"request.backup", "a node is asked for a backup, which is read slowly", 120000, false},
-    {"cluster.restore", "at the end, a new cluster begins from a backup, and old nodes return", 200000, false},
-    {"cluster.recover", "at the end, a new cluster begins from one survivor, and old nodes return", 200000, false},
-    {"process.late_boots", "all nodes lose power, and their boots are further apart than every timeout", 100000, false},
-    {"disk.last_copy", "at the end, one voter keeps the last write, and it boots or repairs slowly", 250000, false},
-    {"clock.suspend", "the monotonic clock of a paused node stands still", 200000, false},
-    {"request.priorities", "the members have priorities and metadata, and an administrator changes them", 150000,
-     false},
-    {"request.options", "an administrator changes options of running nodes, also to invalid ones", 120000, false},
-    {"request.feed", "each node has a reader of its feed, which may hold the log back", 150000, false},
-    {"request.bounded_reads", "clients read with a maximum age", 120000, false},
-    {"operator.maintenance", "at the end, an operator stops or removes a node, or hands over, as the nodes advise",
-     300000, false},
-    {"request.order", "ordered clients have many commands and queries in flight", 200000, false},
-    {"clock.wall", "wall clocks are set wrong, a minority by years, while leaders may stamp commands", 200000, false},
-    {"disk.old_data", "the nodes begin with unequal logs from a release below the oldest cluster version", 150000,
-     false},
-    {"process.bad_restore", "a state machine takes long to restore a snapshot of the leader, or fails to", 400000,
-     false},
-}};
-
-constexpr const KindOfFault& kind_of(Fault fault) {
-  return kKinds[static_cast<std::size_t>(fault)];
-}
 
 /// Draws the options of the core, down to one entry in a message and an empty cache.
 base::CoreSettings draw_core(Random& random) {
@@ -193,26 +92,25 @@ void draw_network(Random& random, Settings& settings) {
   const Duration work = random.log_between(microseconds(10), microseconds(500));
   const Duration slow_work = random.log_between(milliseconds(1), milliseconds(4));
 
-  const auto is_on = [&](Fault fault) { return settings.faults.contains(fault); };
   LinkFaults& links = settings.links;
-  if (is_on(Fault::loss)) links.loss_ppm = drawn.loss_ppm;
-  if (is_on(Fault::burst_loss)) {
+  if (settings.has(Fault::loss)) links.loss_ppm = drawn.loss_ppm;
+  if (settings.has(Fault::burst_loss)) {
     links.burst_ppm = drawn.burst_ppm;
     links.burst_end_ppm = drawn.burst_end_ppm;
   }
-  if (is_on(Fault::duplication)) links.duplication_ppm = drawn.duplication_ppm;
-  if (is_on(Fault::corruption)) links.corruption_ppm = drawn.corruption_ppm;
-  if (is_on(Fault::truncation)) links.truncation_ppm = drawn.truncation_ppm;
-  if (is_on(Fault::delay_tail)) {
+  if (settings.has(Fault::duplication)) links.duplication_ppm = drawn.duplication_ppm;
+  if (settings.has(Fault::corruption)) links.corruption_ppm = drawn.corruption_ppm;
+  if (settings.has(Fault::truncation)) links.truncation_ppm = drawn.truncation_ppm;
+  if (settings.has(Fault::delay_tail)) {
     links.tail_ppm = drawn.tail_ppm;
     links.tail_max = drawn.tail_max;
   }
-  links.delay_max = is_on(Fault::delay) ? drawn.delay_max : quick;
+  links.delay_max = settings.has(Fault::delay) ? drawn.delay_max : quick;
   // Links between regions are long, but steady.
-  if (is_on(Fault::delay) && drawn.delay_max <= milliseconds(100) && random.below(2) == 0)
+  if (settings.has(Fault::delay) && drawn.delay_max <= milliseconds(100) && random.below(2) == 0)
     links.delay_min = drawn.delay_max * 9 / 10;
   settings.simulation.message_delay_max = quick;
-  settings.simulation.work_delay_max = is_on(Fault::slow_work) ? slow_work : work;
+  settings.simulation.work_delay_max = settings.has(Fault::slow_work) ? slow_work : work;
 }
 
 /// If members change, some nodes join later.
@@ -232,11 +130,10 @@ void draw_machines(Settings& settings) {
     const Duration skew = random.log_between(milliseconds(1), std::chrono::hours(24 * 365));
     const auto drift = static_cast<std::int32_t>(random.log_between(10, 200000)) * (random.chance(500000) ? 1 : -1);
     const Duration late = random.log_between(microseconds(10), milliseconds(10));
-    const auto is_on = [&](Fault fault) { return settings.faults.contains(fault); };
     MachineSettings machine;
-    if (is_on(Fault::skew)) machine.skew = skew;
-    if (is_on(Fault::drift)) machine.drift_ppm = drift;
-    if (is_on(Fault::late_timers)) machine.timer_delay = late;
+    if (settings.has(Fault::skew)) machine.skew = skew;
+    if (settings.has(Fault::drift)) machine.drift_ppm = drift;
+    if (settings.has(Fault::late_timers)) machine.timer_delay = late;
     settings.machines.push_back(machine);
   }
 }
@@ -278,7 +175,6 @@ void draw_maintenance(Settings& settings) {
   Duration& patience = settings.simulation.core.torn_write_patience;
   patience = random.chance(100000) ? Duration::zero() : random.log_between(milliseconds(100), seconds(30));
   const bool tears = settings.faults.contains(Fault::garbled_sector) || settings.faults.contains(Fault::rot);
-  if (settings.hosts) patience = std::min<Duration>(patience, seconds(3));  // all groups stay awake meanwhile
   settings.is_patient = tears && random.chance(400000);
   settings.starts_lazily = stream(~settings.seed, Purpose::maintenance).chance(200000);
   // Clocks drift and jump, so it is far longer than the faults of any run.
@@ -308,12 +204,10 @@ void draw_sessions(Settings& settings) {
   const std::size_t count = random.between(1, 8);
   const std::size_t bytes = random.log_between(100, 4000);
   // Snapshots must stay within the size that the liveness checks assume.
-  settings.simulation.adjust = [adjust = std::move(settings.simulation.adjust), are_few = clients.has_few_sessions,
-                                count, bytes](NodeId id, NodeOptions& node) {
-    adjust(id, node);
+  settings.adjust([are_few = clients.has_few_sessions, count, bytes](NodeId, NodeOptions& node) {
     node.session_replies_bytes_max = are_few ? bytes : 256u << 10;
     if (are_few) node.sessions_max = count;
-  };
+  });
 }
 
 /// The nodes stop at any difference, so a false alarm fails the run.
@@ -323,12 +217,10 @@ void draw_comparisons(Settings& settings) {
   const Duration interval = settings.faults.contains(Fault::divergence)
                                 ? random.log_between(core.heartbeat_interval, 2 * core.election_timeout)
                                 : Duration::max();
-  settings.simulation.adjust = [adjust = std::move(settings.simulation.adjust), interval](NodeId id,
-                                                                                          NodeOptions& node) {
-    if (adjust) adjust(id, node);
+  settings.adjust([interval](NodeId, NodeOptions& node) {
     node.compare_interval = interval;
     node.on_different_replies = OnDivergence::stop;
-  };
+  });
 }
 
 /// Draws what the nodes of a host of many groups do. A sleep is short enough for the limits of LivenessCheck.
@@ -342,32 +234,10 @@ void draw_group_options(Settings& settings) {
   std::optional<NodeId> preferred;
   if (settings.faults.contains(Fault::preferred_leader)) preferred = NodeId{random.between(1, simulation.nodes)};
   simulation.begins_writes = settings.faults.contains(Fault::async_writes);
-  simulation.adjust = [adjust = std::move(simulation.adjust), sleeps, interval, preferred](NodeId id,
-                                                                                           NodeOptions& node) {
-    adjust(id, node);
+  settings.adjust([sleeps, interval, preferred](NodeId, NodeOptions& node) {
     if (sleeps) node.sleep_interval = interval;
     node.preferred_leader = preferred;
-  };
-}
-
-std::set<Fault> draw_faults(std::uint64_t seed, const SimulateOptions& options) {
-  std::set<Fault> faults;
-  for (std::size_t i = 0; i < kFaults; ++i) {
-    const auto fault = static_cast<Fault>(i);
-    Random random = stream(seed, Purpose::faults, i << 8);
-    if (options.hosts ? !can_strike_hosts(fault) : needs_hosts(fault)) continue;
-    if (options.hosts && (fault == Fault::lost_writes || fault == Fault::crash_in_write)) faults.insert(fault);
-    if (options.fixed_profile ? kind_of(fault).is_in_fixed : random.chance(kind_of(fault).on_ppm)) faults.insert(fault);
-  }
-  return faults;
-}
-
-std::set<Fault> faults_named(const std::vector<std::string>& names) {
-  std::set<Fault> faults;
-  for (const std::string& name : names) {
-    if (const auto fault = fault_named(name)) faults.insert(*fault);
-  }
-  return faults;
+  });
 }
 
 /// Moderate faults and default options, the same for every seed. Used to measure speed.
@@ -394,20 +264,24 @@ Duration latency_of(const Settings& settings) {
   return 4 * settings.links.delay_max + 20 * settings.simulation.work_delay_max;
 }
 
-std::string_view name_of(Fault fault) {
-  return kind_of(fault).name;
-}
-
-std::optional<Fault> fault_named(std::string_view name) {
-  for (std::size_t i = 0; i < kFaults; ++i) {
-    if (kKinds[i].name == name) return static_cast<Fault>(i);
+std::set<Fault> faults_of(std::uint64_t seed, const SimulateOptions& options) {
+  constexpr std::array kFixed{Fault::loss,      Fault::duplication, Fault::delay, Fault::lost_writes,    Fault::skew,
+                              Fault::partition, Fault::one_way,     Fault::crash, Fault::crash_in_write, Fault::pause};
+  std::set<Fault> faults;
+  for (const KindOfFault& kind : kFaultKinds) {
+    Random random = stream(seed, Purpose::faults, static_cast<std::uint64_t>(kind.fault) << 8);
+    const bool is_usual = options.hosts && kind.fault == Fault::crash_in_write;
+    const bool is_on = options.faults          ? std::ranges::contains(*options.faults, kind.name)
+                       : options.fixed_profile ? std::ranges::contains(kFixed, kind.fault)
+                                               : is_usual || random.chance(std::uint64_t{kind.percent} * 10000);
+    if (is_on && kind.is_known(options.hosts)) faults.insert(kind.fault);
   }
-  return std::nullopt;
+  return faults;
 }
 
 std::vector<FaultKind> fault_kinds() {
   std::vector<FaultKind> kinds;
-  for (const KindOfFault& kind : kKinds) kinds.push_back({kind.name, kind.description});
+  for (const KindOfFault& kind : kFaultKinds) kinds.push_back({kind.name, kind.description});
   return kinds;
 }
 
@@ -426,19 +300,16 @@ std::string validate(const Service& service, const SimulateOptions& options) {
   if (options.jobs > kJobsMax) return fmt::format("At most {} runs can be parallel.", kJobsMax);
   if (options.minutes && !(*options.minutes >= 0)) return "The number of minutes must not be negative.";
   for (const std::string& name : options.faults.value_or(std::vector<std::string>{})) {
-    if (options.placement == true) {
-      const std::vector<std::string> names = placed::fault_names();
-      if (std::find(names.begin(), names.end(), name) != names.end()) continue;
-      return fmt::format("A run with a placement has no fault named \"{}\". It has {}.", name, fmt::join(names, ", "));
-    }
-    if (!fault_named(name))
+    const auto kind = std::ranges::find(kFaultKinds, name, &KindOfFault::name);
+    if (kind == kFaultKinds.end())
       return fmt::format("There is no fault named \"{}\". See fault_kinds(), or {} --faults list.", name,
                          options.replay_command.empty() ? "raft_sim" : options.replay_command);
-    if (options.hosts && !can_strike_hosts(*fault_named(name))) return "Hosts do not have the fault " + name + ".";
+    if (options.hosts && !kind->is_known(true)) return "Hosts do not have the fault " + name + ".";
   }
   if (options.placement == true && !options.hosts) return "A placement needs hosts.";
   if (options.placement == true && !has_snapshots(service)) return "A run with a placement needs snapshots.";
-  if (options.placement == true && options.nodes) return "A run with a placement draws its own hosts.";
+  if (options.hosts && options.nodes && (*options.nodes < 3 || *options.nodes > 5))
+    return "A run of hosts begins with 3 to 5 of them.";
   if (options.hosts && options.fixed_profile) return "The fixed profile has no hosts.";
   return {};
 }
@@ -456,7 +327,7 @@ Settings settings_of(std::uint64_t seed, const SimulateOptions& options) {
   Settings settings;
   settings.seed = seed;
   settings.specification = options.specification;
-  settings.faults = options.faults ? faults_named(*options.faults) : draw_faults(seed, options);
+  settings.faults = faults_of(seed, options);
   settings.simulation.seed = seed;
   Random knobs = stream(seed, Purpose::knobs);
   if (options.fixed_profile) {
@@ -478,9 +349,8 @@ Settings settings_of(std::uint64_t seed, const SimulateOptions& options) {
   }
   constexpr std::uint32_t kAlonePpm = 30000;
   if (!options.fixed_profile && stream(seed, Purpose::alone).chance(kAlonePpm)) settings.simulation.nodes = 1;
-  if (options.hosts) draw_hosts(settings);
   if (options.nodes) settings.simulation.nodes = *options.nodes;
-  draw_spares(settings, options.nodes || options.hosts);
+  draw_spares(settings, options.nodes.has_value());
   draw_machines(settings);
   if (!options.fixed_profile) {
     draw_maintenance(settings);
@@ -508,9 +378,8 @@ Settings settings_of(std::uint64_t seed, const SimulateOptions& options) {
   }
   draw_comparisons(settings);
   draw_group_options(settings);
-  if (options.seconds) {
+  if (options.seconds)
     settings.under_faults = std::chrono::duration_cast<Duration>(std::chrono::duration<double>(*options.seconds));
-  }
   return settings;
 }
 
@@ -538,8 +407,17 @@ std::string to_string(const Settings& settings) {
   text += fmt::format("maintenance: scrub {} bytes a second after {:.1f} ms, grace period {:.1f} ms\n",
                       settings.scrub_bytes_per_second, ms(settings.scrub_pause), ms(core.torn_write_patience));
   if (settings.starts_lazily) text += "each state machine has a durable index, so nodes with a scrub start lazily\n";
-  if (settings.hosts) text += to_string(*settings.hosts);
   return text;
+}
+
+// Uses integers only, because the results of std::log differ between C libraries.
+std::uint64_t Random::log_between(std::uint64_t low, std::uint64_t high) {
+  const auto low_width = static_cast<std::uint64_t>(std::bit_width(low));
+  const auto high_width = static_cast<std::uint64_t>(std::bit_width(high));
+  const std::uint64_t width = between(low_width, high_width);
+  const std::uint64_t first = std::max(low, std::uint64_t{1} << (width - 1));
+  const std::uint64_t last = std::min(high, (std::uint64_t{1} << (width - 1)) * 2 - 1);
+  return between(first, last);
 }
 
 }  // namespace libraft::testkit

@@ -2,18 +2,16 @@
 #pragma once
 
 #include "base/limits.hpp"
-#include "simulation/hosts.hpp"
+#include "run/faults/kinds.hpp"
 
 #include <libraft/testkit/simulate.hpp>
 #include <libraft/testkit/simulation.hpp>
 
-#include <array>
+#include <algorithm>
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <set>
 #include <string>
-#include <string_view>
 #include <vector>
 
 namespace libraft::testkit {
@@ -21,148 +19,30 @@ namespace libraft::testkit {
 /// No cluster sends its snapshots slower.
 inline constexpr std::uint64_t kSnapshotBytesPerSecondMin = 32u << 10;
 
-/// The kinds of faults. The first ones last for the whole run, such as a lossy network. The others strike at certain
-/// times.
-enum class Fault : std::uint8_t {
-  loss,
-  burst_loss,
-  duplication,
-  delay,
-  delay_tail,
-  corruption,
-  truncation,
-  lost_writes,
-  slow_work,
-  skew,
-  drift,
-  late_timers,
-  mixed_options,
-  partition,  // the first one that strikes at certain times
-  one_way,
-  partial,
-  ring,
-  flapping,
-  clog,
-  slow_link,
-  crash,
-  crash_in_write,
-  crash_loop,
-  power_cut,
-  pause,
-  slow_node,
-  transfer,
-  snapshot,
-  sync_error,
-  write_error,
-  no_space,
-  disk_stall,
-  slow_disk,
-  flip,
-  clock_jump,
-  stop,
-  lost_entries,
-  membership,
-  lost_disk,
-  upgrade,
-  rot,  // from here to wiped_founders, they need Storage::salvage
-  lost_tail,
-  garbled_sector,
-  snapshot_rot,
-  old_copy,
-  deleted_folder,
-  swapped_disk,
-  wiped_founders,  // strikes once, after all other checks
-  crash_after_vote,
-  large_loss,  // from here to small_volume, they can also be the permanent fault of a node
-  hung_machine,
-  small_volume,
-  address,  // from here on, each has a phase of its own
-  divergence,
-  sleep,  // from here to async_writes, they last for the whole run
-  preferred_leader,
-  async_writes,
-  group_restart,  // from here to group_turnover, they strike the further groups of hosts
-  group_discard,
-  group_turnover,
-  state_error,  // this and the next one need Service::handles_disk_errors
-  state_no_space,
-  backup,
-  restore,  // this and the next one share a last phase
-  recover,
-  late_boots,
-  last_copy,   // strikes once, when all else is healed
-  suspend,     // changes some pauses
-  priorities,  // from here on, they are workloads that last as long as the faults
-  live_options,
-  feed,
-  bounded_reads,
-  maintenance,  // no workload, but a phase when all else is healed
-  order,
-  wall_clock,
-  old_data,     // no workload, but the state of the disks before the first start
-  bad_restore,  // strikes when a node has installed a snapshot
-};
-inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::bad_restore) + 1;
-inline constexpr std::size_t kFaultsOfTheWholeRun = static_cast<std::size_t>(Fault::partition);
-[[nodiscard]] constexpr bool needs_hosts(Fault fault) {
-  return fault >= Fault::group_restart && fault <= Fault::group_turnover;
-}
-[[nodiscard]] constexpr bool strikes_state_disk(Fault fault) {
-  return fault == Fault::state_error || fault == Fault::state_no_space;
-}
-[[nodiscard]] constexpr bool is_of_the_whole_run(Fault fault) {
-  return static_cast<std::size_t>(fault) < kFaultsOfTheWholeRun ||
-         (fault >= Fault::sleep && fault <= Fault::async_writes) || fault >= Fault::priorities;
-}
-
-[[nodiscard]] std::string_view name_of(Fault fault);
-[[nodiscard]] std::optional<Fault> fault_named(std::string_view name);
-
+// clang-format off
 /// Each purpose has its own stream of random numbers, so that a change of one does not affect the others.
 enum class Purpose : std::uint64_t {
-  knobs = 1,
-  faults,
-  clients,
-  core,
-  machines,
-  alone,
-  spares,
-  maintenance,
-  refounding,
-  patience,
-  relocation,
-  sessions,
-  comparisons,
-  diverging,
-  groups,
-  hosts,
-  accepted_losses,
-  stored_commits,
-  plan = 100,
-  client = 1000,
-  machine = 2000,
-  core_of_node = 3000,
-  caretaker = 4000,
-  release = 5000,
-  guest = 6000,
-  opening = 7000,
-  blocks = 8000,
-  full_start = 8500,
-  storing = 9000,
-  backups,
-  disaster,
-  last_copy = 9500,
-  priorities = 9600,
-  live_options,
-  feed,
-  bounded_reads,
-  planned_work,
-  order = 9700,
-  wall_clock,
-  old_data,
-  late_start,
-  restores
+  knobs = 1, faults, clients, core, machines, alone, spares, maintenance, refounding, patience, relocation, sessions,
+  comparisons, diverging, groups, accepted_losses = 17, stored_commits, plan = 100, client = 1000, machine = 2000,
+  core_of_node = 3000, caretaker = 4000, release = 5000, blocks = 8000, full_start = 8500, storing = 9000, backups,
+  disaster, last_copy = 9500, priorities = 9600, live_options, feed, bounded_reads, planned_work, order = 9700,
+  wall_clock, old_data, late_start, restores
 };
+// clang-format on
+
+/// Removes a random element from `left`, which must not be empty, and returns it.
+template <class T>
+T take_any(std::vector<T>& left, Random& random) {
+  const auto at = left.begin() + static_cast<std::ptrdiff_t>(random.below(left.size()));
+  T taken = std::move(*at);
+  left.erase(at);
+  return taken;
+}
+
+[[nodiscard]] inline std::string address_of(NodeId id) {
+  return "node-" + std::to_string(id.value);
+}
+
 [[nodiscard]] inline Random stream(std::uint64_t seed, Purpose purpose, std::uint64_t part = 0) {
   return Random(seed, static_cast<std::uint64_t>(purpose) + part);
 }
@@ -184,6 +64,9 @@ struct ClientSettings {
   std::uint32_t submit_ppm = 0;   ///< the share of writes that use submit(), if the service allows it
   std::uint32_t session_ppm = 0;  ///< the share of those that name their client
   bool has_few_sessions = false;  ///< sessions and replies expire all the time
+
+  /// The time until a client has a result or has stopped waiting.
+  [[nodiscard]] Duration wait_max() const { return std::max(patience, timeout); }
 };
 
 /// The clock of one machine, for the whole run.
@@ -203,18 +86,28 @@ struct Settings {
   std::set<Fault> faults;
   Duration under_faults = std::chrono::seconds(60);
   ClientSettings clients;
+
   std::uint64_t scrub_bytes_per_second = NodeOptions{}.scrub_bytes_per_second;
   Duration scrub_pause = NodeOptions{}.scrub_pause;
-  bool starts_lazily = false;  ///< each state machine has a durable index
-  bool has_snapshots = true;   ///< see has_snapshots()
+  bool starts_lazily = false;        ///< each state machine has a durable index
+  bool has_snapshots = true;         ///< see has_snapshots()
+  bool has_state_in_memory = false;  ///< describing it needs no disk; see with_stored_state()
   Duration apply_stall_max = NodeOptions{}.apply_stall_max;
-  bool waits_for_space = true;       ///< NodeOptions::no_space_max has its default
-  bool is_patient = false;           ///< CoreOptions::torn_write_patience outlasts the faults
-  bool accepts_losses = false;       ///< that option has its default, and an operator ends the wait in that time
-  bool specification = true;         ///< compare each step of a core with the specification
-  bool stamps_commands = false;      ///< see with_stamps()
-  Duration guest_sleep{};            ///< NodeOptions::sleep_interval of a further group on hosts
-  std::optional<HostOptions> hosts;  ///< nullopt: each machine runs one node
+  bool waits_for_space = true;   ///< NodeOptions::no_space_max has its default
+  bool is_patient = false;       ///< CoreOptions::torn_write_patience outlasts the faults
+  bool accepts_losses = false;   ///< that option has its default, and an operator ends the wait in that time
+  bool specification = true;     ///< compare each step of a core with the specification
+  bool stamps_commands = false;  ///< see with_stamps()
+
+  [[nodiscard]] bool has(Fault fault) const { return faults.contains(fault); }
+  /// Lets `change` follow the earlier changes of the options of each node.
+  void adjust(std::function<void(NodeId, NodeOptions&)> change) {
+    simulation.adjust = [earlier = std::move(simulation.adjust), later = std::move(change)](NodeId id,
+                                                                                            NodeOptions& node) {
+      if (earlier) earlier(id, node);
+      later(id, node);
+    };
+  }
 };
 
 /// The longest time that a write needs if no message is lost.

@@ -1,10 +1,12 @@
-#include "run/shrink.hpp"
+// Searches for a smaller run with the same violation: shorter, with fewer kinds of faults and fewer single faults.
+#include "run/trial.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cmath>
+#include <ranges>
 #include <utility>
 
 namespace libraft::testkit {
@@ -18,38 +20,15 @@ Plan without(const Plan& plan, std::size_t begin, std::size_t end) {
   return rest;
 }
 
-/// A run that has failed, and what a smaller one may leave out.
-struct Failing {
-  Finding finding;
-  double seconds = 0;  ///< with faults
-  std::vector<std::string> faults;
-  Plan events;
-};
-
-Failing failing_of(const Settings& settings, const Plan& plan, const Finding& finding) {
-  Failing failing{finding, std::chrono::duration<double>(settings.under_faults).count(), {}, plan};
-  for (const Fault fault : settings.faults) failing.faults.emplace_back(name_of(fault));
-  return failing;
-}
-
-Failing failing_of(const placed::RunResult& result) {
-  Failing failing{result.trial.finding.value_or(Finding()), result.seconds, result.faults, {}};
-  for (const std::uint64_t number : result.events) failing.events.push_back({number});
-  return failing;
-}
-
 /// Searches for a smaller run that breaks the same rule.
 class Shrinker {
  public:
-  /// Returns nullopt if the run passes.
-  using Run = std::function<std::optional<Failing>(const SimulateOptions&)>;
-
-  Shrinker(SimulateOptions options, Failing failing, Run run)
-      : options_(std::move(options)), failing_(std::move(failing)), run_(std::move(run)) {}
+  Shrinker(const Service& service, SimulateOptions options, std::uint64_t seed, TrialResult failed)
+      : service_(service), options_(std::move(options)), seed_(seed), failing_(std::move(failed)) {}
 
   void shrink() {
     // iT1 compares two runs of one seed, so a single run cannot show it.
-    if (!options_.shrink || failing_.finding.invariant == "iT1") return;
+    if (!options_.shrink || finding().invariant == "iT1") return;
     shorten();
     drop_faults();
     drop_events();
@@ -57,22 +36,24 @@ class Shrinker {
   }
 
   [[nodiscard]] const SimulateOptions& options() const { return options_; }
-  [[nodiscard]] const Finding& finding() const { return failing_.finding; }
+  [[nodiscard]] const TrialResult& failing() const { return failing_; }
 
  private:
+  [[nodiscard]] const BrokenRule& finding() const { return failing_.finding.value(); }
+
   bool fails(const SimulateOptions& options) {
     if (tries_left_ == 0) return false;
     --tries_left_;
-    std::optional<Failing> failing = run_(options);
-    if (!failing || failing->finding.invariant != finding().invariant) return false;
-    failing_ = *std::move(failing);
+    TrialResult smaller = run_seed(service_, options, seed_);
+    if (!smaller.finding || smaller.finding->invariant != finding().invariant) return false;
+    failing_ = std::move(smaller);
     options_ = options;
     return true;
   }
 
   /// Ends the phase of faults soon after the violation.
   void shorten() {
-    const double found_at = std::chrono::duration<double>(finding().at - TimePoint{}).count();
+    const double found_at = std::chrono::duration<double>(finding().time - TimePoint{}).count();
     const double now = failing_.seconds;
     for (const double length : {1.0, std::ceil(now / 4), std::ceil(now / 2), std::ceil(found_at)}) {
       if (length >= now) continue;
@@ -83,7 +64,8 @@ class Shrinker {
   }
 
   void drop_faults() {
-    std::vector<std::string> names = failing_.faults;
+    std::vector<std::string> names;
+    for (const Fault fault : failing_.kinds) names.emplace_back(name_of(fault));
     for (std::size_t i = names.size(); i-- > 0;) {
       SimulateOptions fewer = options_;
       std::vector<std::string> rest = names;
@@ -94,25 +76,21 @@ class Shrinker {
   }
 
   void drop_events() {
-    const auto numbers = [](const Plan& plan) {
-      std::vector<std::uint64_t> all;
-      for (const FaultEvent& event : plan) all.push_back(event.number);
-      return all;
+    Plan events;
+    for (const std::uint64_t number : failing_.numbers) events.push_back({number});
+    const auto fails_with = [this](const Plan& plan) {
+      SimulateOptions fewer = options_;
+      fewer.only_events = plan | std::views::transform(&FaultEvent::number) | std::ranges::to<std::vector>();
+      return fails(fewer);
     };
     std::size_t tries = tries_left_;
-    static_cast<void>(shrink_plan(
-        failing_.events,
-        [&](const Plan& plan) {
-          SimulateOptions fewer = options_;
-          fewer.only_events = numbers(plan);
-          return fails(fewer);
-        },
-        tries));
+    static_cast<void>(shrink_plan(std::move(events), fails_with, tries));
   }
 
+  const Service& service_;
   SimulateOptions options_;
-  Failing failing_;
-  const Run run_;
+  const std::uint64_t seed_;
+  TrialResult failing_;
   std::size_t tries_left_ = kTriesMax;
 };
 
@@ -168,13 +146,15 @@ std::string replay_as_code(const SimulateOptions& options, std::uint64_t seed) {
   return code;
 }
 
-FailedRun failed_run(const Finding& finding, const SimulateOptions& replay, std::uint64_t seed) {
-  const double at = std::chrono::duration<double>(finding.at.time_since_epoch()).count();
+FailedRun failed_run(const TrialResult& failed, const SimulateOptions& replay, std::uint64_t seed) {
+  const BrokenRule& finding = failed.finding.value();
+  const double at = std::chrono::duration<double>(finding.time.time_since_epoch()).count();
   return {seed,
           finding.invariant,
           fmt::format("at {:.6f} s: {}", at, finding.sentence),
           (replay.replay_command.empty() ? replay_as_code : replay_as_command)(replay, seed),
-          {}};
+          failed.plan,
+          failed.plan.size()};
 }
 
 }  // namespace
@@ -203,44 +183,17 @@ Plan shrink_plan(Plan plan, const std::function<bool(const Plan&)>& fails, std::
   return plan;
 }
 
-FailedRun explain(const Service& service, const SimulateOptions& options, const Settings& settings, const Plan& plan,
-                  const Finding& finding) {
+FailedRun explain(const Service& service, const SimulateOptions& options, std::uint64_t seed, TrialResult failed) {
+  const FailedRun whole = failed_run(failed, options, seed);
+  if (options.shrink && options.on_finding) options.on_finding(whole);
+  const bool draws_nodes = !options.nodes && !options.hosts;
   SimulateOptions sized = options;
-  sized.nodes = settings_of(settings.seed, options).simulation.nodes;
-  Shrinker shrinker(sized, failing_of(settings, plan, finding), [&](const SimulateOptions& fewer) {
-    const Settings smaller = settings_of(settings.seed, fewer);
-    const Plan events = plan_of(smaller, fewer);
-    const TrialResult result = run_trial(service, smaller, events);
-    return result.finding ? std::optional(failing_of(smaller, events, *result.finding)) : std::nullopt;
-  });
+  if (draws_nodes) sized.nodes = settings_of(seed, options).simulation.nodes;
+  Shrinker shrinker(service, sized, seed, std::move(failed));
   shrinker.shrink();
-  const SimulateOptions replay =
-      options.nodes ? shrinker.options() : without_drawn_nodes(shrinker.options(), settings.seed);
-  FailedRun violation = failed_run(shrinker.finding(), replay, settings.seed);
-  violation.plan_before = plan.size();
-  const Settings small = settings_of(settings.seed, shrinker.options());
-  for (const FaultEvent& event : plan_of(small, shrinker.options())) {
-    violation.plan.push_back(to_string(event, small.simulation.nodes));
-  }
-  return violation;
-}
-
-FailedRun explain(const Service& service, const SimulateOptions& options, std::uint64_t seed,
-                  placed::RunResult result) {
-  SimulateOptions with_placement = options;
-  with_placement.placement = true;
-  const std::size_t plan_before = result.plan.size();
-  const Failing first = failing_of(result);
-  Shrinker shrinker(with_placement, first, [&](const SimulateOptions& fewer) -> std::optional<Failing> {
-    placed::RunResult smaller = placed::run_seed(service, fewer, seed);
-    if (!smaller.trial.finding || smaller.trial.finding->invariant != first.finding.invariant) return std::nullopt;
-    result = std::move(smaller);
-    return failing_of(result);
-  });
-  shrinker.shrink();
-  FailedRun violation = failed_run(shrinker.finding(), shrinker.options(), seed);
-  violation.plan = std::move(result.plan);
-  violation.plan_before = plan_before;
+  FailedRun violation = failed_run(
+      shrinker.failing(), draws_nodes ? without_drawn_nodes(shrinker.options(), seed) : shrinker.options(), seed);
+  violation.plan_before = whole.plan_before;
   return violation;
 }
 

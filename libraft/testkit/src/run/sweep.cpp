@@ -1,12 +1,8 @@
 // simulate(): many runs in parallel. Some seeds run twice to check that both runs are equal.
-#include "placed/placed_run.hpp"
-#include "run/shrink.hpp"
 #include "run/trial.hpp"
 #include "run/waivers.hpp"
 
 #include <libraft/testkit/simulate.hpp>
-
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
@@ -56,37 +52,15 @@ class Sweep {
   void work() {
     while (const auto seed = take_seed()) {
       if (options_.on_run) options_.on_run(*seed);
-      placed::has_placement(service_, options_, *seed) ? run_with_placement(*seed) : run_plan(*seed);
-    }
-  }
-
-  void run_plan(std::uint64_t seed) {
-    const Settings settings = settings_of(seed, options_);
-    const Plan plan = plan_of(settings, options_);
-    TrialResult result = run_trial(service_, settings, plan);
-    const bool is_twice = seed % kTwiceEvery == 0;
-    if (is_twice && !result.finding) {
-      const TrialResult again = run_trial(service_, settings, plan);
-      const bool is_equal = again.trace_hash == result.trace_hash && again.state == result.state;
-      if (again.finding || !is_equal) {
-        result.finding = Finding{"iT1", "two runs of the same seed differ", TimePoint{}};
+      TrialResult result = run_seed(service_, options_, *seed);
+      const bool is_twice = *seed % kTwiceEvery == (result.has_operator ? 1 : 0);
+      if (is_twice && !result.finding) {
+        const TrialResult again = run_seed(service_, options_, *seed);
+        if (again.finding || again.trace_hash != result.trace_hash || again.state != result.state)
+          result.finding = BrokenRule{"iT1", {}, {}, "two runs of the same seed differ"};
       }
+      add(result, is_twice, result.finding ? std::optional(explain(service_, options_, *seed, result)) : std::nullopt);
     }
-    std::optional<FailedRun> violation;
-    if (result.finding) violation = explain(service_, options_, settings, plan, *result.finding);
-    add(result, false, is_twice, std::move(violation));
-  }
-
-  void run_with_placement(std::uint64_t seed) {
-    placed::RunResult result = placed::run_seed(service_, options_, seed);
-    const bool is_twice = seed % kTwiceEvery == 1;
-    if (is_twice && !result.trial.finding &&
-        placed::run_seed(service_, options_, seed).trial.trace_hash != result.trial.trace_hash) {
-      result.trial.finding = Finding{"iT1", "two runs of the same seed differ", TimePoint{}};
-    }
-    std::optional<FailedRun> violation;
-    if (result.trial.finding) violation = explain(service_, options_, seed, result);
-    add(result.trial, true, is_twice, std::move(violation));
   }
 
   std::optional<std::uint64_t> take_seed() {
@@ -98,7 +72,7 @@ class Sweep {
     return next_++;
   }
 
-  void add(const TrialResult& result, bool has_placement, bool is_twice, std::optional<FailedRun> violation) {
+  void add(const TrialResult& result, bool is_twice, std::optional<FailedRun> violation) {
     const std::lock_guard lock(mutex_);
     ++report_.seeds;
     simulated_ += result.simulated;
@@ -110,7 +84,7 @@ class Sweep {
     for (const auto& [effect, count] : result.effects) report_.effects[effect] += count;
     for (const auto& [mark, count] : result.marks) report_.marks[mark] += count;
     for (const auto& [pair, count] : result.pairs) report_.pairs[pair] += count;
-    SimulateReport& of_kind = kinds_.at(has_placement ? 1 : 0);
+    SimulateReport& of_kind = kinds_.at(result.has_operator ? 1 : 0);
     ++of_kind.seeds;
     for (const Waiver waiver : result.waivers) {
       for (SimulateReport* each : {&report_, &of_kind}) ++each->waivers[std::string(kind_of(waiver).name)];
@@ -144,16 +118,15 @@ void drop_impossible_marks(SimulateReport& report, const Service& service) {
   }
   for (const char* mark : {"another_cluster_refused", "second_disk_refused"}) report.marks.erase(mark);
   if (report.faults.count("disk.lost_entries") != 0) return;
-  for (const char* mark : {"acknowledgement_before_loss", "follower_lost_entries", "own_entries_lost"}) {
+  for (const char* mark : {"acknowledgement_before_loss", "follower_lost_entries", "own_entries_lost"})
     report.marks.erase(mark);
-  }
 }
 
 /// A node without snapshots installs none, and never compacts its log.
 void drop_marks_of_snapshots(SimulateReport& report) {
-  for (const char* part :
-       {"snapshot", "install", "chunk", "compaction", "host_restore", "host_transfer", "append_before_own_start",
-        "crash_between_publish_and_cut", "log_read_failed", "log_trimmed_for_space"}) {
+  for (const char* part : {"snapshot", "install", "chunk", "compaction", "host_restore", "host_transfer",
+                           "host_salvage", "host_mark", "host_roster", "placed_", "append_before_own_start",
+                           "crash_between_publish_and_cut", "log_read_failed", "log_trimmed_for_space"}) {
     std::erase_if(report.marks,
                   [part](const auto& mark) { return mark.second == 0 && mark.first.find(part) != std::string::npos; });
   }

@@ -6,14 +6,8 @@ namespace libraft::testkit {
 namespace {
 
 std::string_view name_of(const Operation& operation) {
-  switch (operation.kind) {
-    case Operation::Kind::write:
-      return "write";
-    case Operation::Kind::read_index:
-      return "read index";
-    case Operation::Kind::read:
-      break;
-  }
+  if (operation.kind == Operation::Kind::write) return "write";
+  if (operation.kind == Operation::Kind::read_index) return "read index";
   return operation.is_linearizable ? "read" : "local read";
 }
 
@@ -24,9 +18,8 @@ std::string at(LogId id) {
 /// A disk that is not recorded yet has a question mark.
 std::string list_of(const std::vector<Peer>& peers, bool has_disks) {
   std::string text;
-  for (const Peer& peer : peers) {
+  for (const Peer& peer : peers)
     text += fmt::format(" {}{}", peer.id.value, has_disks && peer.incarnation == Incarnation{} ? "?" : "");
-  }
   return text;
 }
 
@@ -91,9 +84,8 @@ std::string batch_text(const WriteBatch& batch) {
   }
   if (batch.truncate_from) text += fmt::format(" truncate from {}", batch.truncate_from->value);
   if (batch.new_start) text += fmt::format(" start {}", at(*batch.new_start));
-  if (!batch.entries.empty()) {
+  if (!batch.entries.empty())
     text += fmt::format(" entries {} to {}", at(batch.entries.front().id), at(batch.entries.back().id));
-  }
   return text.empty() ? " nothing" : text;
 }
 
@@ -147,10 +139,6 @@ void Trace::write(NodeId id, std::string_view line) {
                           : fmt::format("{:>13.6f}  n{}  {}\n", seconds, id.value, line);
 }
 
-void Trace::note(std::string_view line) {
-  write({}, line);
-}
-
 void Trace::on_started(NodeId id, std::uint64_t life) {
   before_.erase(id);
   write(id, fmt::format("starts (start number {})", life));
@@ -188,9 +176,8 @@ void Trace::on_stepped(NodeId id, const Core& core) {
   const CoreStatus now = core.status();
   const auto [known, is_new] = before_.try_emplace(id);
   CoreStatus& before = known->second;
-  if (is_new || now.role != before.role || now.term != before.term) {
+  if (is_new || now.role != before.role || now.term != before.term)
     write(id, fmt::format("is {} in term {}", to_string(now.role), now.term.value));
-  }
   if (now.leader != before.leader && now.leader) write(id, fmt::format("follows {}", now.leader->value));
   if (now.commit != before.commit) write(id, fmt::format("commits up to {}", now.commit.value));
   if (now.log_last != before.log_last) write(id, fmt::format("its log ends with {}", at(now.log_last)));
@@ -201,12 +188,6 @@ void Trace::on_stepped(NodeId id, const Core& core) {
 
 void Trace::on_failed(NodeId id, const Failure& failure) {
   write(id, fmt::format("FAILED: {} ({})", failure.reason, failure.error.message()));
-}
-void Trace::on_stopped(NodeId id) {
-  write(id, "stopped");
-}
-void Trace::on_crashed(NodeId id) {
-  write(id, "CRASHED");
 }
 void Trace::on_written(NodeId id, const WriteBatch& batch, std::error_code error) {
   write(id, fmt::format("wrote{}{}", batch_text(batch), error_text(error)));

@@ -25,8 +25,8 @@ class Trace final : public Watcher {
   void on_rebuilt(NodeId id, const Rebuilt& contents, std::error_code error) override;
   void on_stepped(NodeId id, const Core& core) override;
   void on_failed(NodeId id, const Failure& failure) override;
-  void on_stopped(NodeId id) override;
-  void on_crashed(NodeId id) override;
+  void on_stopped(NodeId id) override { write(id, "stopped"); }
+  void on_crashed(NodeId id) override { write(id, "CRASHED"); }
   void on_written(NodeId id, const WriteBatch& batch, std::error_code error) override;
   void on_published(NodeId id, const SnapshotMeta& meta, const WriteBatch& batch, std::error_code error) override;
   void on_applied(NodeId id, LogId at, const Bytes& command, const Bytes& reply) override;
@@ -40,7 +40,7 @@ class Trace final : public Watcher {
   /// The lines of that watcher go into this text, and begin with the group.
   [[nodiscard]] Watcher* of_group(GroupId group) override;
   /// Adds a line.
-  void note(std::string_view line);
+  void note(std::string_view line) { write({}, line); }
 
  private:
   void write(NodeId id, std::string_view line);

@@ -1,7 +1,7 @@
 // Waivers: the places where a run helps the cluster, or leaves out a check, because of what its faults have caused.
 // A bug could hide behind each of them, so a search counts the runs that use one, and bounds their share.
 //
-//   iT3  no waiver exceeds its share of the runs of a search. Runs with a placement and without count apart
+//   iT3  no waiver exceeds its share of the runs of a search. Runs with an operator and without count apart
 #pragma once
 
 #include <libraft/testkit/simulate.hpp>
@@ -13,11 +13,10 @@
 #include <string_view>
 #include <vector>
 
-// A row has the name, the maximum share of the runs in percent, and the description. docs/internals/checks.md repeats
-// the rows.
+// A row has the name, the maximum share of the runs in percent, and the description.
 // clang-format off
 #define LIBRAFT_WAIVERS(ROW) \
-  ROW(all_healed, 30, "The recovery of a part heals all nodes, because a repair may wait for each.") \
+  ROW(all_healed, 10, "The recovery of a part heals all nodes, because a repair may wait for each.") \
   ROW(applied_entries_lost, 3, "A node without snapshots may fail, because its log has lost applied entries.") \
   ROW(backup_unread, 2, "A backup may fail to be read, because the disk of its node had a fault.") \
   ROW(bootstrap_blocked, 1, "A new group is recovered, because its voters know of another history of it.") \
@@ -26,31 +25,20 @@
   ROW(deleted_group_returned, 1, "A deleted group lacks writes, because an older placement has brought it back.") \
   ROW(divergence_unchecked, 1, "A diverged node may go unnoticed, because no quorum runs any more.") \
   ROW(elections_excused, 1, "There are more elections, because a broken node with a higher priority takes over.") \
-  ROW(group_abandoned, 1, "A further group is late, and is excused because of damage that was found since.") \
-  ROW(group_excused, 30, "A further group need not make progress, because its healed nodes are no quorum.") \
   ROW(group_given_up, 3, "The operator deletes a group, because it has no replica to recover from and no backup.") \
   ROW(history_unchecked, 4, "Only the rules iM apply to a history, because an old copy or a fork takes part in it.") \
-  ROW(last_copy_skipped, 1, "No write is reduced to its last copy, because a node is still impaired.") \
   ROW(last_copy_spared, 1, "No write is reduced to its last copy, because a bare majority did not store it.") \
   ROW(leader_unreachable, 1, "The clients turn to the leader itself, because its stored address is wrong.") \
-  ROW(lost_write_skipped, 1, "A history goes on without an acknowledged write, because its only disk was damaged.") \
-  ROW(manifest_without_room, 1, "The run ends early, because a damaged log had no room for its manifest.") \
-  ROW(mark_restored, 1, "The damage of a mark is taken back, because a crash has torn the other copy.") \
   ROW(old_copy_prevailed, 1, "A recovered placement chooses an old copy of an only voter over the real one.") \
   ROW(outsider_stopped, 1, "A broken node is stopped, because a repair waits for its newer log.") \
   ROW(placement_lost, 1, "An earlier placement may prevail, because the only disk with the recovered one was struck.") \
-  ROW(read_unchecked, 1, "The answer to a read is not checked, because the model has left that state.") \
-  ROW(recovery_skipped, 3, "No cluster is recovered, because no disk is of use.") \
   ROW(refused_recovery_unused, 1, "A recovery lacks a write that an earlier one has, because that is set aside.") \
-  ROW(rejoining_unchecked, 30, "Wiped founders need not rejoin, because the other members are no quorum.") \
   ROW(removed_node_stopped, 1, "A removed node is stopped, because nobody would tell it the new addresses.") \
-  ROW(renewal_skipped, 1, "No host rewrites its log, because the chosen one is still impaired.") \
-  ROW(replacement_skipped, 2, "The broken nodes are not replaced, because a healed node is still impaired.") \
   ROW(restarted_to_find_damage, 7, "A node without a scrub is restarted, so that it finds its damage.") \
   ROW(slow_leader_stopped, 1, "A leader with a slow disk is stopped, because the clients make no progress.") \
   ROW(small_log_kept, 1, "A group on a full volume keeps covered entries, because they are few for its host.") \
   ROW(state_deleted, 4, "A durable state is deleted, because it is ahead of its damaged log.") \
-  ROW(state_unchecked, 15, "A state is not compared at a snapshot, because its disk has a fault.") \
+  ROW(state_unchecked, 10, "A state is not compared at a snapshot, because its disk has a fault.") \
   ROW(superblocks_lost, 1, "The run ends early, because the cluster needs a voter without superblocks.") \
   ROW(survivor_passed_over, 3, "A recovery tries the next disk, because a damaged one is of no use.")
 // clang-format on

@@ -4,8 +4,10 @@
 #include <libraft/testkit/fault_file_system.hpp>
 #include <libraft/types.hpp>
 
+#include <array>
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 namespace libraft::testkit {
 
@@ -21,6 +23,16 @@ struct Corruption {
   /// True for a part of a power failure that must cost no acknowledged data. The checks then excuse nothing.
   bool is_harmless = false;
 
+  /// Returns its name in SimulateReport::effects.
+  [[nodiscard]] std::string_view effect() const {
+    constexpr std::array kEffects{"disk.overwritten", "disk.file_removed", "disk.file_shortened", "disk.bad_sector"};
+    return kEffects.at(static_cast<std::size_t>(kind));
+  }
+  [[nodiscard]] std::string place() const {
+    if (kind == Kind::removal) return path;
+    return path + (bytes.empty() ? " at byte " : ", " + std::to_string(bytes.size()) + " bytes at ") +
+           std::to_string(offset);
+  }
   /// Returns false if the file or the place does not exist.
   bool apply_to(FaultFileSystem& files) const {
     switch (kind) {
@@ -37,7 +49,7 @@ struct Corruption {
   }
 };
 
-/// Damages the disk of a machine, and tells the watchers of each group that uses the file.
+/// Damages the disk of a machine, and tells the watchers.
 bool corrupt_file(Simulation& simulation, NodeId id, const Corruption& corruption);
 
 }  // namespace libraft::testkit

@@ -3,7 +3,9 @@
 
 #include "node/node.hpp"
 
+#include <libraft/backup.hpp>
 #include <libraft/export.hpp>
+#include <libraft/options.hpp>
 #include <libraft/testkit/simulation.hpp>
 
 #include <cstdint>
@@ -20,7 +22,7 @@ LIBRAFT_EXPORT void set_limits(Simulation& simulation, std::function<base::Limit
 LIBRAFT_EXPORT void set_provenance(Simulation& simulation, const node::Provenance& provenance);
 /// Returns the options with which the node would start.
 [[nodiscard]] NodeOptions next_options_of(Simulation& simulation, NodeId id);
-/// Returns a storage on the data of a node that is not up. No watcher sees its calls. Not for further groups of hosts.
+/// Returns a storage on the data of a node that is not up. No watcher sees its calls.
 [[nodiscard]] std::unique_ptr<Storage> offline_storage_of(Simulation& simulation, NodeId id);
 /// Returns the newest cluster version that the storages of all starts so far have declared.
 [[nodiscard]] std::uint32_t storage_version_of(Simulation& simulation);
@@ -29,5 +31,12 @@ void suspend_clock(Simulation& simulation, NodeId id);
 /// See SimulatedRuntime::set_wall_offset().
 void set_wall_offset(Simulation& simulation, NodeId id, Duration offset);
 [[nodiscard]] WallTime wall_time_of(Simulation& simulation, NodeId id);
+
+/// Keeps files open, so it belongs to the process of its node, and expires with it.
+using OpenBackup = std::weak_ptr<libraft::Backup>;
+
+/// See RaftNode::async_backup. The node must be up. After an error, `done` gets an expired backup.
+void request_backup(Simulation& simulation, NodeId at, const BackupOptions& options,
+                    std::function<void(OpenBackup)> done);
 
 }  // namespace libraft::testkit

@@ -1,7 +1,6 @@
 #include "simulation/simulated_budget.hpp"
 
 #include "core/state.hpp"
-#include "simulation/simulated_events.hpp"
 
 #include <fmt/format.h>
 
@@ -11,9 +10,6 @@
 
 namespace libraft::testkit {
 namespace {
-
-/// The purpose of the random stream. Others are in simulated_runtime.cpp.
-constexpr std::uint64_t kBudgetLimits = 50;
 
 struct KindOfPermit {
   std::string_view name;
@@ -26,25 +22,22 @@ constexpr std::array<KindOfPermit, 3> kKindsOfPermits{{
     {"restores", &node::SharedBudget::restores, &node::PermitsHeld::restores},
 }};
 
-node::SharedBudget::Limits draw_budget_limits(RandomStream random) {
-  const auto places = [&random]() -> std::size_t { return random.chance(700000) ? 1 : 2 + random.below(2); };
-  return {.groups_max = 8,
-          .request_bytes = std::size_t{16u << 10} << random.below(8),
-          .transfers_max = places(),
-          .elections_max = places(),
-          .restores_max = places()};
-}
-
 }  // namespace
 
-SimulatedBudget::SimulatedBudget(std::uint64_t seed, NodeId host)
-    : shared_(std::make_shared<node::SharedBudget>(draw_budget_limits({seed, kBudgetLimits, host.value}))) {}
+void SimulatedBudget::crowd(RandomStream& random) {
+  const KindOfPermit& kind = kKindsOfPermits.at(random.below(kKindsOfPermits.size()));
+  node::PermitPool& places = (*shared_).*kind.places;
+  const node::PermitPool::Request wish{.is_urgent = random.chance(400'000)};
+  for (std::size_t left = places.limit(); left > 0; --left) {
+    if (!crowd_.emplace_back(&places).acquire(wish)) ++waits_of_crowd_[kind.name];
+  }
+}
 
-void SimulatedBudget::forget_nodes() {
-  constexpr std::size_t kSnapshotsMax = 8;  // the simulation does not limit them
-  used_.clear();
-  bytes_.clear();
-  space_ = std::make_shared<node::SharedSpace>(kSnapshotsMax);
+void SimulatedBudget::count(std::map<std::string, std::uint64_t>& marks) const {
+  for (const KindOfPermit& kind : kKindsOfPermits) {
+    const std::uint64_t own = waits_of_crowd_.contains(kind.name) ? waits_of_crowd_.at(kind.name) : 0;
+    marks[fmt::format("host_{}_waited", kind.name)] += ((*shared_).*kind.places).counts().waits - own;
+  }
 }
 
 std::uint64_t SimulatedBudget::mean_bytes() const {

@@ -1,12 +1,17 @@
-// SimulatedBudget: the real budget of one host, with limits so small that its few groups often wait.
+// SimulatedBudget: watches the budget of one process of a host, and crowds it, as many further groups would.
+//
+//   iB7  the groups of a host never run more elections, transfers or restores than it has places
+//   iB8  once all groups are healthy and idle, the whole budget is free
 #pragma once
 
 #include "node/budget/shared_budget.hpp"
 #include "node/inspection.hpp"
+#include "simulation/simulated_events.hpp"
 
 #include <libraft/types.hpp>
 
 #include <cstdint>
+#include <list>
 #include <map>
 #include <memory>
 #include <string>
@@ -14,23 +19,20 @@
 
 namespace libraft::testkit {
 
-/// Exists as long as the simulation, so it also shows the places that a process had when it ended.
 class SimulatedBudget {
  public:
-  SimulatedBudget(std::uint64_t seed, NodeId host);
-  /// Watches a budget that a host has made.
   explicit SimulatedBudget(std::shared_ptr<node::SharedBudget> shared) : shared_(std::move(shared)) {}
-
-  [[nodiscard]] const std::shared_ptr<node::SharedBudget>& shared() const { return shared_; }
-  [[nodiscard]] const std::shared_ptr<node::SharedSpace>& space() const { return space_; }
 
   /// Notes what the node of `group` does after a job. The nodes report that apart from their tickets.
   /// `core` is null if the node has none.
   void note(GroupId group, const node::PermitsHeld& used, const Core* core);
-  /// Returns the size of the log and the snapshot of an average group. It does not rely on space().
+  /// Returns the size of the log and the snapshot of an average group. It does not rely on the host.
   [[nodiscard]] std::uint64_t mean_bytes() const;
-  /// A new process begins.
-  void forget_nodes();
+  /// Asks for all places of one kind, and keeps them until make_room().
+  void crowd(RandomStream& random);
+  void make_room() { crowd_.clear(); }
+  /// Adds how often the nodes have waited.
+  void count(std::map<std::string, std::uint64_t>& marks) const;
   /// Describes the first time that the nodes did more than a limit allows. Empty if they never did.
   [[nodiscard]] const std::string& excess() const { return excess_; }
   /// Describes a part of the budget that is taken or waited for. Empty if there is none.
@@ -38,7 +40,8 @@ class SimulatedBudget {
 
  private:
   const std::shared_ptr<node::SharedBudget> shared_;
-  std::shared_ptr<node::SharedSpace> space_;  // of the present process
+  std::list<node::Permit> crowd_;
+  std::map<std::string_view, std::uint64_t> waits_of_crowd_;  // by kind
   std::map<GroupId, node::PermitsHeld> used_;
   std::map<GroupId, std::uint64_t> bytes_;
   std::string excess_;

@@ -13,14 +13,31 @@ class SimulatedClock {
  public:
   [[nodiscard]] TimePoint local(TimePoint now) const { return local_base_ + scaled(std::max(now, base_) - base_); }
   /// Returns the true time when the clock will show `deadline`, if its speed does not change.
-  [[nodiscard]] TimePoint when(TimePoint deadline) const;
+  [[nodiscard]] TimePoint when(TimePoint deadline) const {
+    if (deadline <= local_base_) return base_;
+    const std::int64_t wanted = (deadline - local_base_).count();
+    const std::int64_t rate = kMillion + drift_ppm_;
+    return base_ + Duration(wanted / rate * kMillion + (wanted % rate * kMillion + rate - 1) / rate);
+  }
 
   /// Makes the clock `ppm` parts per million too fast. A negative number, above -1000000, makes it too slow.
-  void set_drift(TimePoint now, std::int32_t ppm);
+  void set_drift(TimePoint now, std::int32_t ppm) {
+    local_base_ = local(now);
+    base_ = std::max(base_, now);
+    drift_ppm_ = ppm;
+  }
+
   /// Moves the clock forward by `by`.
-  void jump(TimePoint now, Duration by);
+  void jump(TimePoint now, Duration by) {
+    local_base_ = local(now) + by;
+    base_ = std::max(base_, now);
+  }
+
   /// Lets the clock stand still until the true time `until`.
-  void stand_still(TimePoint now, TimePoint until);
+  void stand_still(TimePoint now, TimePoint until) {
+    local_base_ = local(now);
+    base_ = until;
+  }
 
  private:
   static constexpr std::int64_t kMillion = 1000000;

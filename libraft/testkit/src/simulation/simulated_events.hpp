@@ -3,7 +3,7 @@
 
 #include <libraft/types.hpp>
 
-#include <cstddef>
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <vector>
@@ -57,13 +57,26 @@ class EventHeap {
  public:
   [[nodiscard]] TimePoint now() const { return now_; }
   /// Calls target.on_event(what) at `time`, or now if `time` has passed. The target must exist until then.
-  void at(TimePoint time, EventTarget& target, std::uint64_t what);
+  void at(TimePoint time, EventTarget& target, std::uint64_t what) {
+    const Event event{time, ++sequence_, &target, what};
+    if (time <= now_) return soon_.push_back({now_, event.sequence, event.target, event.what});
+    later_.push_back(event);
+    std::push_heap(later_.begin(), later_.end(), Later{});
+  }
 
   [[nodiscard]] bool is_empty() const { return soon_.empty() && later_.empty(); }
   /// The time of the next event. There must be one.
   [[nodiscard]] TimePoint next_time() const { return soon_.empty() ? later_.front().time : now_; }
   /// Moves time to the next event and runs it.
-  void run_next();
+  void run_next() {
+    const Event event = take_next();
+    move_to(event.time);
+    ++count_;
+    mix(static_cast<std::uint64_t>(event.time.time_since_epoch().count()));
+    mix(event.sequence);
+    event.target->on_event(event.what);
+  }
+
   void move_to(TimePoint time) { now_ = time > now_ ? time : now_; }
 
   /// The number of events that ran.
@@ -87,7 +100,20 @@ class EventHeap {
       return a.time != b.time ? a.time > b.time : a.sequence > b.sequence;
     }
   };
-  [[nodiscard]] Event take_next();
+  [[nodiscard]] Event take_next() {
+    // Events that were scheduled for this time earlier run first.
+    const bool is_soon = !soon_.empty() && (later_.empty() || later_.front().time > now_ ||
+                                            later_.front().sequence > soon_.front().sequence);
+    if (is_soon) {
+      const Event event = soon_.front();
+      soon_.pop_front();
+      return event;
+    }
+    std::pop_heap(later_.begin(), later_.end(), Later{});
+    const Event event = later_.back();
+    later_.pop_back();
+    return event;
+  }
 
   std::deque<Event> soon_;    // events that are due now, in order
   std::vector<Event> later_;  // a heap

@@ -9,8 +9,6 @@
 #include <algorithm>
 #include <bit>
 #include <optional>
-#include <string>
-#include <utility>
 
 namespace libraft::testkit {
 namespace {
@@ -76,7 +74,7 @@ SimulatedNetwork::Link::Link(std::uint64_t seed, std::uint64_t place)
       damage(seed, kDamage, place),
       hint(seed, kHint, place) {}
 
-SimulatedNetwork::SimulatedNetwork(EventHeap& heap, const Watchers& watchers, std::uint64_t seed, std::size_t nodes,
+SimulatedNetwork::SimulatedNetwork(EventHeap& heap, Watchers& watchers, std::uint64_t seed, std::size_t nodes,
                                    const LinkFaults& faults)
     : heap_(heap), watchers_(watchers), sinks_(nodes), places_(nodes) {
   links_.reserve(nodes * nodes);
@@ -246,9 +244,8 @@ void SimulatedNetwork::on_event(std::uint64_t what) {
   auto message = decode_message(frame.bytes);
   if (!message) return refuse(frame);
   const auto release = releases_.find({message->route.group, frame.to});
-  if (release != releases_.end() && !is_readable_by(release->second, frame.bytes, *message)) {
+  if (release != releases_.end() && !is_readable_by(release->second, frame.bytes, *message))
     return note("network.refused_by_old_release", frame.from, frame.to);
-  }
   watchers_of(*message).on_delivered(*message);
   const std::optional<Message> relayed = relayed_in(*message);
   if (relayed && relayed->route.to == frame.to) watchers_of(*message).on_delivered(*relayed);
@@ -281,16 +278,12 @@ void SimulatedNetwork::note(std::string_view kind, NodeId from, NodeId to) const
   if (!watchers_.empty()) watchers_.on_fault({kind, from, to, {}});
 }
 
-const Watchers& SimulatedNetwork::watchers_of(const Message& message) const {
+Watchers& SimulatedNetwork::watchers_of(const Message& message) const {
   const auto found = group_watchers_.find(message.route.group);
   return found == group_watchers_.end() ? watchers_ : *found->second;
 }
 
 // Faults.
-
-void SimulatedNetwork::set_all(const LinkFaults& faults) {
-  for (Link& link : links_) link.faults = faults;
-}
 
 void SimulatedNetwork::set_link(NodeId from, NodeId to, const LinkFaults& faults) {
   link(from, to).faults = faults;

@@ -29,7 +29,7 @@ namespace libraft::testkit {
 /// Connects the nodes 1 to `nodes`. A link is one direction between two nodes.
 class SimulatedNetwork final : private EventTarget {
  public:
-  SimulatedNetwork(EventHeap& heap, const Watchers& watchers, std::uint64_t seed, std::size_t nodes,
+  SimulatedNetwork(EventHeap& heap, Watchers& watchers, std::uint64_t seed, std::size_t nodes,
                    const LinkFaults& faults);
 
   /// Delivers messages for `node` to `sink`. Messages for a node without a sink are lost.
@@ -44,7 +44,9 @@ class SimulatedNetwork final : private EventTarget {
   /// Puts a copy of a message that was sent earlier on its link. Its sender need not run any more.
   void duplicate(const Message& message);
   /// Reports the messages of `group` to these watchers instead.
-  void watch_group(GroupId group, const Watchers& watchers) { group_watchers_[group] = &watchers; }
+  void watch_group(GroupId group, Watchers& watchers) { group_watchers_[group] = &watchers; }
+  /// Returns whether no message is on its way.
+  [[nodiscard]] bool is_idle() const { return free_.size() == frames_.size(); }
   /// Returns whether the link is neither down nor clogged.
   [[nodiscard]] bool is_passable(NodeId from, NodeId to) {
     return !is_down(link(from, to)) && !link(from, to).is_clogged;
@@ -63,7 +65,9 @@ class SimulatedNetwork final : private EventTarget {
   std::function<void(NodeId from, const Peer& to)> on_wrong_address;
 
   // Faults, see Simulation.
-  void set_all(const LinkFaults& faults);
+  void set_all(const LinkFaults& faults) {
+    for (Link& link : links_) link.faults = faults;
+  }
   void set_link(NodeId from, NodeId to, const LinkFaults& faults);
   [[nodiscard]] const LinkFaults& faults(NodeId from, NodeId to) { return link(from, to).faults; }
   void cut(NodeId from, NodeId to, bool is_cut);
@@ -121,11 +125,11 @@ class SimulatedNetwork final : private EventTarget {
   [[nodiscard]] std::size_t keep(Frame frame);
   [[nodiscard]] Frame take(std::size_t slot);
   void note(std::string_view kind, NodeId from, NodeId to) const;
-  [[nodiscard]] const Watchers& watchers_of(const Message& message) const;
+  [[nodiscard]] Watchers& watchers_of(const Message& message) const;
 
   EventHeap& heap_;
-  const Watchers& watchers_;
-  std::map<GroupId, const Watchers*> group_watchers_;
+  Watchers& watchers_;
+  std::map<GroupId, Watchers*> group_watchers_;
   std::vector<MessageSink*> sinks_;  // by node
   std::vector<Link> links_;          // by sender and receiver
   std::vector<Frame> frames_;        // in flight; slots are reused

@@ -38,10 +38,6 @@ SimulatedRuntime::SimulatedRuntime(SimulatedRuntime& machine, Host& host, std::u
   machine.guests_.push_back(this);
 }
 
-void SimulatedRuntime::begin_life() {
-  end_life();
-}
-
 void SimulatedRuntime::end_life() {
   ++life_;
   ++armed_;
@@ -50,32 +46,26 @@ void SimulatedRuntime::end_life() {
   for (LaneQueue& lane : lanes_) lane = {};
   protocol_free_ = heap_.now();
   paused_until_ = {};
+  blocked_until_ = {};
   if (std::exchange(suspended_until_, {}) > heap_.now()) clock_.stand_still(heap_.now(), heap_.now());
 }
 
 void SimulatedRuntime::suspend() {
   if (paused_until_ <= heap_.now()) return;
   clock_.stand_still(heap_.now(), suspended_until_ = paused_until_);
-  schedule_timer();
-  for (SimulatedRuntime* const guest : guests_) guest->schedule_timer();
-}
-
-void SimulatedRuntime::finish_posts() {
-  while (!posted_.empty()) run_on_protocol_lane(Kind::post, 0);
+  schedule_all_timers();
 }
 
 void SimulatedRuntime::set_drift(std::int32_t ppm) {
   clock_.set_drift(heap_.now(), ppm);
   boot_clock_.set_drift(heap_.now(), ppm);
-  schedule_timer();
-  for (SimulatedRuntime* const guest : guests_) guest->schedule_timer();
+  schedule_all_timers();
 }
 
 void SimulatedRuntime::jump(Duration by) {
   clock_.jump(heap_.now(), by);
   boot_clock_.jump(heap_.now(), by);
-  schedule_timer();
-  for (SimulatedRuntime* const guest : guests_) guest->schedule_timer();
+  schedule_all_timers();
 }
 
 // Runtime.
@@ -116,6 +106,11 @@ void SimulatedRuntime::schedule_timer() {
   schedule(std::max(machine_->clock_.when(deadline_), protocol_time()) + late, Kind::timer, 0, armed_);
 }
 
+void SimulatedRuntime::schedule_all_timers() {
+  schedule_timer();
+  for (SimulatedRuntime* const guest : guests_) guest->schedule_timer();
+}
+
 /// Returns when the protocol lane can run a job that arrives now.
 TimePoint SimulatedRuntime::protocol_time() {
   if (machine_->slowness_ <= 1) return heap_.now();
@@ -125,9 +120,10 @@ TimePoint SimulatedRuntime::protocol_time() {
 }
 
 TimePoint SimulatedRuntime::ready_at(Kind kind, std::size_t lane) const {
-  if (kind != Kind::run) return machine_->paused_until_;
-  return std::max(machine_->paused_until_,
-                  lane == static_cast<std::size_t>(Lane::apply) ? hung_until_ : machine_->stalled_until_);
+  const TimePoint own = kind == Kind::run || kind == Kind::done ? blocked_until_[lane] : TimePoint{};
+  if (kind != Kind::run) return std::max({machine_->paused_until_, own, blocked_until_.back()});
+  return std::max({machine_->paused_until_, own,
+                   lane == static_cast<std::size_t>(Lane::apply) ? hung_until_ : machine_->stalled_until_});
 }
 
 void SimulatedRuntime::on_event(std::uint64_t what) {
@@ -143,7 +139,7 @@ void SimulatedRuntime::on_event(std::uint64_t what) {
 }
 
 void SimulatedRuntime::run_on_protocol_lane(Kind kind, std::size_t lane) {
-  is_inside_ = true;
+  inside_ = kLaneCount;
   if (kind == Kind::timer) {
     deadline_ = kNever;
     timer_job_->run();
@@ -157,7 +153,7 @@ void SimulatedRuntime::run_on_protocol_lane(Kind kind, std::size_t lane) {
       job->done();
     }
   }
-  is_inside_ = false;
+  inside_.reset();
   host_.on_protocol_ran(node_);
 }
 
@@ -165,9 +161,9 @@ void SimulatedRuntime::run_on(std::size_t lane) {
   LaneQueue& queue = lanes_[lane];
   Job* const job = queue.waiting.front();
   queue.waiting.pop_front();
-  is_inside_ = true;
+  inside_ = lane;
   job->run();
-  is_inside_ = false;
+  inside_.reset();
   const Duration on_its_way = news_.between(Duration(1), work_delay_max_) * machine_->slowness_;
   queue.done_free = std::max(queue.done_free, heap_.now() + on_its_way);
   queue.done.push_back(job);

@@ -15,6 +15,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <vector>
 
 namespace libraft::testkit {
@@ -40,12 +41,16 @@ class SimulatedRuntime final : public Runtime, private EventTarget {
   SimulatedRuntime& operator=(const SimulatedRuntime&) = delete;
   ~SimulatedRuntime() override { std::erase(machine_->guests_, this); }
 
-  void begin_life();
+  void begin_life() { end_life(); }
   void end_life();
   /// Runs all jobs that wait for the protocol lane, like a runtime that ends cleanly.
-  void finish_posts();
+  void finish_posts() {
+    while (!posted_.empty()) run_on_protocol_lane(Kind::post, 0);
+  }
   /// Returns whether code of the node is running. The node must not be destroyed then.
-  [[nodiscard]] bool is_inside() const { return is_inside_; }
+  [[nodiscard]] bool is_inside() const { return inside_.has_value(); }
+  /// The job that runs now takes until `time`, as if it had called something that blocks. It holds up its lane.
+  void block_until(TimePoint time) { blocked_until_.at(inside_.value()) = time; }
 
   /// The end of a life also ends the pause.
   void pause_until(TimePoint time) { paused_until_ = time > paused_until_ ? time : paused_until_; }
@@ -93,6 +98,7 @@ class SimulatedRuntime final : public Runtime, private EventTarget {
   [[nodiscard]] TimePoint ready_at(Kind kind, std::size_t lane) const;
   void schedule(TimePoint time, Kind kind, std::size_t lane, std::uint64_t number);
   void schedule_timer();
+  void schedule_all_timers();
   void run_on_protocol_lane(Kind kind, std::size_t lane);
   void run_on(std::size_t lane);
   [[nodiscard]] TimePoint protocol_time();
@@ -113,7 +119,8 @@ class SimulatedRuntime final : public Runtime, private EventTarget {
   TimePoint deadline_ = kNever;
   Job* timer_job_ = nullptr;
   TimePoint paused_until_{};
-  bool is_inside_ = false;
+  std::optional<std::size_t> inside_;  // the lane that runs a job; kLaneCount stands for the protocol lane
+  std::array<TimePoint, kLaneCount + 1> blocked_until_{};
 
   SimulatedClock clock_;
   SimulatedClock boot_clock_;  // never stands still

@@ -1,6 +1,6 @@
 #include <libraft/testkit/simulation.hpp>
 
-#include "simulation/backup_requests.hpp"
+#include "simulation/corruption.hpp"
 #include "simulation/node_access.hpp"
 #include "simulation/simulated_disk.hpp"
 #include "simulation/simulation_world.hpp"
@@ -16,6 +16,11 @@ std::string in_milliseconds(Duration duration) {
   return std::to_string(duration.count() / 1000000) + " ms";
 }
 
+template <class... Results>
+auto completion_of(std::function<void(Results...)>& done) {
+  return detail::make_completion<Results...>(std::move(done));
+}
+
 }  // namespace
 
 Simulation::Simulation(const SimulationOptions& options, StateMachineFactory state_machine, StorageFactory storage)
@@ -27,56 +32,42 @@ Simulation::Simulation(const SimulationOptions& options, StateMachineFactory sta
 Simulation::~Simulation() = default;
 
 struct SimulationAccess {
-  static void watch(Simulation& simulation, Watcher& watcher) { simulation.world_->watchers().add(watcher); }
-  static void unwatch(Simulation& simulation, Watcher& watcher) { simulation.world_->watchers().remove(watcher); }
-  static SimulatedNetwork& network(Simulation& simulation) { return simulation.world_->network(); }
-  static Simulation::World& world(const Simulation& simulation) { return *simulation.world_; }
-  static void add_group(Simulation& first, Simulation& guest, GroupId group) {
-    guest.world_ = std::make_unique<Simulation::World>(*guest.world_, *first.world_, group);
-  }
+  static Simulation::World& world(Simulation& simulation) { return *simulation.world_; }
 };
 
-void make_hosts(Simulation& first, const HostOptions& options) {
-  SimulationAccess::world(first).make_hosts(options);
+namespace {
+
+auto& world_of(Simulation& simulation) {
+  return SimulationAccess::world(simulation);
 }
 
-void add_group(Simulation& first, Simulation& guest, GroupId group) {
-  SimulationAccess::add_group(first, guest, group);
-}
-
-void forget_replica(Simulation& guest, NodeId host) {
-  auto& world = SimulationAccess::world(guest);
-  world.forget_replica(world.member(host));
-}
-
-SimulatedLog& log_of(Simulation& first, NodeId host) {
-  return *SimulationAccess::world(first).member(host).log;
-}
-
-const SimulatedBudget& budget_of(Simulation& first, NodeId host) {
-  return *SimulationAccess::world(first).member(host).budget;
-}
-
-const SimulatedLog* find_log(const Simulation& simulation, NodeId host) {
-  return SimulationAccess::world(simulation).find_log(host);
-}
+}  // namespace
 
 bool corrupt_file(Simulation& simulation, NodeId id, const Corruption& corruption) {
-  auto& world = SimulationAccess::world(simulation);
-  return world.corrupt(world.member(id), corruption);
+  auto& world = world_of(simulation);
+  SimulatedDisk* const disk = world.member(id).disk.get();
+  if (disk == nullptr) return false;
+  if (corruption.is_harmless) {
+    world.note("disk.torn_write", id, corruption.path + " is garbled at byte " + std::to_string(corruption.offset));
+    world.watchers().on_garbled(id);
+    return corruption.apply_to(disk->files());
+  }
+  if (!corruption.apply_to(disk->files())) return false;
+  world.note(corruption.effect(), id, corruption.place());
+  world.watchers().on_damaged(id);
+  return true;
 }
 
 SimulatedDisk& disk_of(Simulation& simulation, NodeId id) {
-  return *SimulationAccess::world(simulation).member(id).disk;
+  return *world_of(simulation).member(id).disk;
 }
 
 SimulatedDisk& state_disk_of(Simulation& simulation, NodeId id) {
-  static_cast<void>(simulation.state_machine_disk(id));  // creates it
-  return *SimulationAccess::world(simulation).member(id).state_disk;
+  return world_of(simulation).state_disk_of(world_of(simulation).member(id));
 }
 
 void fill_quota(Simulation& simulation, NodeId id, std::uint64_t bytes_left) {
-  auto& world = SimulationAccess::world(simulation);
+  auto& world = world_of(simulation);
   if (!world.member(id).disk) return;
   world.member(id).disk->fill_quota(bytes_left);
   world.note("disk.quota", id, std::to_string(bytes_left) + " bytes left");
@@ -84,7 +75,7 @@ void fill_quota(Simulation& simulation, NodeId id, std::uint64_t bytes_left) {
 
 void request_backup(Simulation& simulation, NodeId at, const BackupOptions& options,
                     std::function<void(OpenBackup)> done) {
-  auto& member = SimulationAccess::world(simulation).member(at);
+  auto& member = world_of(simulation).member(at);
   auto keep = [&member, done = std::move(done)](std::error_code error, libraft::Backup backup) {
     done(error ? nullptr : member.backups.emplace_back(std::make_shared<libraft::Backup>(std::move(backup))));
   };
@@ -92,53 +83,51 @@ void request_backup(Simulation& simulation, NodeId at, const BackupOptions& opti
 }
 
 node::Node& node_of(Simulation& simulation, NodeId id) {
-  return *SimulationAccess::world(simulation).member(id).node;
+  return *world_of(simulation).member(id).node;
 }
 
 void set_provenance(Simulation& simulation, const node::Provenance& provenance) {
-  SimulationAccess::world(simulation).provenance = provenance;
+  world_of(simulation).provenance = provenance;
 }
 
 void set_limits(Simulation& simulation, std::function<base::Limits(NodeId)> limits_of) {
-  SimulationAccess::world(simulation).limits_of = std::move(limits_of);
+  world_of(simulation).limits_of = std::move(limits_of);
 }
 
 NodeOptions next_options_of(Simulation& simulation, NodeId id) {
-  auto& world = SimulationAccess::world(simulation);
-  return world.options_of(world.member(id));
+  return world_of(simulation).options_of(world_of(simulation).member(id));
 }
 
 std::unique_ptr<Storage> offline_storage_of(Simulation& simulation, NodeId id) {
-  auto& world = SimulationAccess::world(simulation);
-  return world.offline_storage_of(world.member(id));
+  return world_of(simulation).storage_of(world_of(simulation).member(id));
 }
 
 std::uint32_t storage_version_of(Simulation& simulation) {
-  return SimulationAccess::world(simulation).storage_version();
+  return world_of(simulation).storage_version();
 }
 
 void set_wall_offset(Simulation& simulation, NodeId id, Duration offset) {
-  SimulationAccess::world(simulation).member(id).runtime->set_wall_offset(offset);
+  world_of(simulation).member(id).runtime->set_wall_offset(offset);
 }
 
 WallTime wall_time_of(Simulation& simulation, NodeId id) {
-  return SimulationAccess::world(simulation).member(id).runtime->wall_time();
+  return world_of(simulation).member(id).runtime->wall_time();
 }
 
 void suspend_clock(Simulation& simulation, NodeId id) {
-  SimulationAccess::world(simulation).member(id).runtime->suspend();
+  world_of(simulation).member(id).runtime->suspend();
 }
 
 SimulatedNetwork& network_of(Simulation& simulation) {
-  return SimulationAccess::network(simulation);
+  return world_of(simulation).network();
 }
 
 void watch(Simulation& simulation, Watcher& watcher) {
-  SimulationAccess::watch(simulation, watcher);
+  world_of(simulation).watchers().add(watcher);
 }
 
 void unwatch(Simulation& simulation, Watcher& watcher) {
-  SimulationAccess::unwatch(simulation, watcher);
+  world_of(simulation).watchers().remove(watcher);
 }
 
 // Nodes.
@@ -253,21 +242,18 @@ void Simulation::set_timer_delay(NodeId id, Duration max) {
 // Disks.
 
 void Simulation::crash_at_file_call(NodeId id, std::uint64_t calls) {
-  auto& member = world_->member(id);
-  if (!member.disk) return;
-  member.disk->power_off_at(calls);
+  if (disk(id) == nullptr) return;
+  disk_of(*this, id).power_off_at(calls);
   world_->note("disk.crash_at_call", id, std::to_string(calls));
 }
 void Simulation::crash_after_file_call(NodeId id, FileCall kind, std::uint64_t calls) {
-  auto& member = world_->member(id);
-  if (!member.disk) return;
-  member.disk->power_off_after(kind, calls);
+  if (disk(id) == nullptr) return;
+  disk_of(*this, id).power_off_after(kind, calls);
   world_->note("disk.crash_after_call", id, std::to_string(calls));
 }
 void Simulation::fail_file_call(NodeId id, FileCall kind, std::error_code error, std::uint64_t skip) {
-  auto& member = world_->member(id);
-  if (!member.disk) return;
-  member.disk->fail_next(kind, error, skip);
+  if (disk(id) == nullptr) return;
+  disk_of(*this, id).fail_next(kind, error, skip);
   const bool is_sync = kind == FileCall::sync || kind == FileCall::sync_directory;
   const bool is_write = kind == FileCall::write_at || kind == FileCall::truncate;
   world_->note(is_sync ? "disk.sync_error" : is_write ? "disk.write_error" : "disk.error", id, error.message());
@@ -276,12 +262,10 @@ void Simulation::forget_disk_faults(NodeId id) {
   auto& member = world_->member(id);
   if (member.disk) member.disk->forget_faults();
   if (member.state_disk) member.state_disk->forget_faults();
-  if (member.log) member.log->power_off_in_large_turn(0);
 }
 void Simulation::fill_disk(NodeId id, std::uint64_t bytes_left) {
-  auto& member = world_->member(id);
-  if (!member.disk) return;
-  member.disk->fill(bytes_left);
+  if (disk(id) == nullptr) return;
+  disk_of(*this, id).fill(bytes_left);
   world_->note("disk.full", id, std::to_string(bytes_left) + " bytes left");
 }
 void Simulation::free_disk(NodeId id) {
@@ -301,19 +285,72 @@ void Simulation::slow_disk(NodeId id, std::uint32_t factor) {
   world_->note(factor > 1 ? "disk.slow" : "disk.usual_speed", id, std::to_string(factor) + " times");
 }
 bool Simulation::damage(NodeId id, DiskPart part) {
-  return world_->damage(world_->member(id), part);
+  SimulatedDisk* const own = world_->member(id).disk.get();
+  if (own == nullptr || !world_->disk_storage().find || own->is_damaged()) return false;
+  const auto damaged = static_cast<std::size_t>(
+      std::ranges::count_if(world_->members(), [](const World::Member& m) { return m.disk->is_damaged(); }));
+  const Configuration& members = world_->configuration();
+  const std::size_t outgoing = members.outgoing_voters.size();
+  const std::size_t voters = outgoing == 0 ? members.voters.size() : std::min(members.voters.size(), outgoing);
+  if (damaged + 1 > (voters - 1) / 2) return false;
+  const auto range = world_->disk_storage().find(own->files(), id, part);
+  const std::string where = range ? own->damage(*range) : "";
+  if (where.empty()) return false;
+  static constexpr std::string_view kNames[] = {"disk.flip_hard_state", "disk.flip_log_middle", "disk.flip_log_tail",
+                                                "disk.flip_snapshot"};
+  world_->note(kNames[static_cast<std::size_t>(part)], id, where);
+  world_->watchers().on_damaged(id);
+  return true;
 }
 bool Simulation::lose_entries(NodeId id) {
-  return world_->lose_entries(world_->member(id));
+  auto& member = world_->member(id);
+  if (member.node || is_damaged(id)) return false;
+  const std::unique_ptr<Storage> storage = world_->storage_of(member);
+  const auto state = storage->open();
+  if (!state || !*state) return false;
+  const LogId covered = (*state)->snapshot ? (*state)->snapshot->last : LogId{};
+  const LogIndex first = next(std::max((*state)->start.index, covered.index));
+  const LogId last = (*state)->last;
+  if (last.index < first || !world_->is_on_quorum_without(member, last)) return false;
+  WriteBatch batch;
+  batch.truncate_from = first;
+  if (storage->write(batch)) return false;
+  world_->note("disk.lost_entries", id, std::to_string(first.value) + " to " + std::to_string(last.index.value));
+  world_->watchers().on_entries_lost(id, first);
+  return true;
 }
 bool Simulation::replace_disk(NodeId id) {
-  return world_->replace_disk(world_->member(id));
+  auto& member = world_->member(id);
+  if (member.node || !member.disk) return false;
+  member.disk = world_->new_disk(member);
+  world_->note("disk.replaced", id);
+  world_->forget_data(member);
+  return true;
 }
 bool Simulation::swap_disk(NodeId id) {
-  return world_->swap_disk(world_->member(id));
+  auto& member = world_->member(id);
+  if (member.node || !member.disk) return false;
+  if (!member.spare_disk) member.spare_disk = world_->new_disk(member);
+  member.disk->free();  // free_disk() would not reach it any more
+  member.spare_disk->files().set_block_bytes(member.disk->files().block_bytes("/"));
+  member.disk.swap(member.spare_disk);
+  if (member.state_disk) {
+    FaultFileSystem& files = member.state_disk->files();
+    const std::optional<DiskImage> spare = std::exchange(member.spare_state, files.image());
+    files.restore(spare ? *spare : FaultFileSystem().image());
+  }
+  world_->note("disk.swapped", id);
+  world_->watchers().on_disk_swapped(id);
+  return true;
 }
 bool Simulation::restore_disk(NodeId id, const DiskImage& copy) {
-  return world_->restore_disk(world_->member(id), copy);
+  auto& member = world_->member(id);
+  if (member.node || !member.disk) return false;
+  member.disk->files().restore(copy);
+  member.disk->forget_flip();
+  world_->note("disk.restored", id);
+  world_->watchers().on_disk_restored(id);
+  return true;
 }
 bool Simulation::overwrite_file(NodeId id, const std::string& path, std::uint64_t offset, std::string_view bytes) {
   return corrupt_file(*this, id, {Corruption::Kind::overwrite, path, offset, std::string(bytes)});
@@ -322,7 +359,14 @@ bool Simulation::remove_file(NodeId id, const std::string& path) {
   return corrupt_file(*this, id, {Corruption::Kind::removal, path});
 }
 bool Simulation::delete_folder(NodeId id) {
-  return world_->delete_folder(world_->member(id));
+  auto& member = world_->member(id);
+  if (!member.disk || !is_up(id)) return false;
+  member.disk->files().erase_all();
+  member.disk->forget_flip();
+  member.is_folder_deleted = true;
+  world_->note("disk.folder_deleted", id);
+  world_->watchers().on_folder_deleted(id);
+  return true;
 }
 std::vector<DiskRange> Simulation::interrupted_sectors(NodeId id) const {
   const auto& member = world_->member(id);
@@ -343,68 +387,50 @@ const FaultFileSystem* Simulation::disk(NodeId id) const {
   return member.disk ? &member.disk->files() : nullptr;
 }
 FaultFileSystem& Simulation::state_machine_disk(NodeId id) {
-  return world_->state_machine_disk(world_->member(id));
+  return state_disk_of(*this, id).files();
 }
 
 // Requests.
 
 void Simulation::submit(NodeId at, Bytes command, SubmitOptions options,
                         std::function<void(std::error_code, Applied)> done) {
-  if (!is_up(at)) return;
-  world_->member(at).node->submit(std::move(command), std::move(options),
-                                  detail::make_completion<std::error_code, Applied>(std::move(done)));
+  if (is_up(at)) node_of(*this, at).submit(std::move(command), std::move(options), completion_of(done));
 }
 void Simulation::forget_expired_clients(NodeId at, Duration timeout,
                                         std::function<void(std::error_code, Applied)> done) {
-  if (!is_up(at)) return;
-  world_->member(at).node->forget_expired_clients(timeout,
-                                                  detail::make_completion<std::error_code, Applied>(std::move(done)));
+  if (is_up(at)) node_of(*this, at).forget_expired_clients(timeout, completion_of(done));
 }
 void Simulation::propose(NodeId at, Bytes command, ProposeOptions options,
                          std::function<void(std::error_code, Applied)> done) {
-  if (!is_up(at)) return;
-  world_->member(at).node->propose(std::move(command), std::move(options),
-                                   detail::make_completion<std::error_code, Applied>(std::move(done)));
+  if (is_up(at)) node_of(*this, at).propose(std::move(command), std::move(options), completion_of(done));
 }
 void Simulation::query(NodeId at, std::string request, ReadOptions options,
                        std::function<void(std::error_code, Applied)> done) {
-  if (!is_up(at)) return;
-  world_->member(at).node->query(std::move(request), std::move(options),
-                                 detail::make_completion<std::error_code, Applied>(std::move(done)));
+  if (is_up(at)) node_of(*this, at).query(std::move(request), std::move(options), completion_of(done));
 }
 void Simulation::read_index(NodeId at, ReadOptions options, std::function<void(std::error_code, LogIndex)> done) {
-  if (!is_up(at)) return;
-  world_->member(at).node->read_index(options, detail::make_completion<std::error_code, LogIndex>(std::move(done)));
+  if (is_up(at)) node_of(*this, at).read_index(options, completion_of(done));
 }
 void Simulation::wait_applied(NodeId at, LogIndex index, Duration timeout,
                               std::function<void(std::error_code, LogIndex)> done) {
-  if (!is_up(at)) return;
-  world_->member(at).node->wait_applied(index, timeout,
-                                        detail::make_completion<std::error_code, LogIndex>(std::move(done)));
+  if (is_up(at)) node_of(*this, at).wait_applied(index, timeout, completion_of(done));
 }
 void Simulation::wait_leader(NodeId at, Duration timeout, std::function<void(std::error_code, NodeId)> done) {
-  if (!is_up(at)) return;
-  world_->member(at).node->wait_leader(timeout, detail::make_completion<std::error_code, NodeId>(std::move(done)));
+  if (is_up(at)) node_of(*this, at).wait_leader(timeout, completion_of(done));
 }
 void Simulation::transfer_leadership(NodeId at, std::optional<NodeId> target, Duration timeout,
                                      std::function<void(std::error_code)> done) {
-  if (!is_up(at)) return;
-  world_->member(at).node->transfer_leadership(target, timeout,
-                                               detail::make_completion<std::error_code>(std::move(done)));
+  if (is_up(at)) node_of(*this, at).transfer_leadership(target, timeout, completion_of(done));
 }
 void Simulation::change_membership(NodeId at, Membership goal, ChangeOptions options,
                                    std::function<void(std::error_code)> done) {
-  if (!is_up(at)) return;
-  world_->member(at).node->change_membership(std::move(goal), options,
-                                             detail::make_completion<std::error_code>(std::move(done)));
+  if (is_up(at)) node_of(*this, at).change_membership(std::move(goal), options, completion_of(done));
 }
 void Simulation::cancel_membership_change(NodeId at, ChangeOptions options, std::function<void(std::error_code)> done) {
-  if (!is_up(at)) return;
-  world_->member(at).node->cancel_membership_change(options, detail::make_completion<std::error_code>(std::move(done)));
+  if (is_up(at)) node_of(*this, at).cancel_membership_change(options, completion_of(done));
 }
 void Simulation::take_snapshot(NodeId at, Duration timeout, std::function<void(std::error_code, LogId)> done) {
-  if (!is_up(at)) return;
-  world_->member(at).node->snapshot(timeout, detail::make_completion<std::error_code, LogId>(std::move(done)));
+  if (is_up(at)) node_of(*this, at).snapshot(timeout, completion_of(done));
 }
 
 // Time.

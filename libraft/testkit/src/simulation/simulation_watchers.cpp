@@ -6,7 +6,9 @@
 #include <libraft/error.hpp>
 #include <libraft/salvage.hpp>
 
+#include <functional>
 #include <optional>
+#include <stdexcept>
 #include <utility>
 
 namespace libraft::testkit {
@@ -39,7 +41,7 @@ Result<std::unique_ptr<SnapshotWriter>> with_meta(Result<std::unique_ptr<Snapsho
 
 class WatchedSalvage final : public Salvage {
  public:
-  WatchedSalvage(Salvage& salvage, NodeId node, const Watchers& watchers, SimulatedDisk* disk)
+  WatchedSalvage(Salvage& salvage, NodeId node, Watchers& watchers, SimulatedDisk* disk)
       : salvage_(salvage), node_(node), watchers_(watchers), disk_(disk) {}
 
   [[nodiscard]] const Damage& damage() const override { return salvage_.damage(); }
@@ -73,13 +75,13 @@ class WatchedSalvage final : public Salvage {
  private:
   Salvage& salvage_;
   NodeId node_;
-  const Watchers& watchers_;
+  Watchers& watchers_;
   SimulatedDisk* disk_;
 };
 
 class WatchedStorage : public storage::TransparentStorage {
  public:
-  WatchedStorage(std::unique_ptr<Storage> storage, NodeId node, const Watchers& watchers, SimulatedDisk* disk)
+  WatchedStorage(std::unique_ptr<Storage> storage, NodeId node, Watchers& watchers, SimulatedDisk* disk)
       : TransparentStorage(std::move(storage)), node_(node), watchers_(watchers), disk_(disk) {}
 
   Result<std::optional<RecoveredState>> open() override { return note_opened(wrapped().open()); }
@@ -170,7 +172,7 @@ class WatchedStorage : public storage::TransparentStorage {
   [[nodiscard]] bool can_seal() const { return disk_ != nullptr && !disk_->may_refuse_writes(); }
 
   NodeId node_;
-  const Watchers& watchers_;
+  Watchers& watchers_;
   SimulatedDisk* disk_;
   std::optional<WatchedSalvage> salvage_;
   bool is_sound_ = false;         // it is open, and no call has failed for good
@@ -206,8 +208,7 @@ class WatchedBegunWrites final : public WatchedStorage, private WriteListener {
 
 class WatchedMachine final : public StateMachine, private DurableState {
  public:
-  WatchedMachine(std::unique_ptr<StateMachine> machine, NodeId node, const Watchers& watchers,
-                 const SimulatedDisk* disk)
+  WatchedMachine(std::unique_ptr<StateMachine> machine, NodeId node, Watchers& watchers, const SimulatedDisk* disk)
       : machine_(std::move(machine)), node_(node), watchers_(watchers), disk_(disk) {}
 
   void apply(ApplyBatch& batch) override {
@@ -267,27 +268,84 @@ class WatchedMachine final : public StateMachine, private DurableState {
 
   std::unique_ptr<StateMachine> machine_;
   NodeId node_;
-  const Watchers& watchers_;
+  Watchers& watchers_;
   const SimulatedDisk* disk_;
   DurableState* state_ = nullptr;
   mutable bool was_asked_ = false;  // for its durable index
 };
 
+class AsyncWrites final : public storage::TransparentStorage, private Job {
+ public:
+  AsyncWrites(std::unique_ptr<Storage> storage, Runtime& runtime)
+      : TransparentStorage(std::move(storage)), runtime_(runtime) {}
+
+  bool begin_write(const WriteBatch& batch, WriteListener& listener) override {
+    return begin([this, batch] { return wrapped().write(batch); }, listener);
+  }
+  bool begin_write_memo(std::string_view memo, WriteListener& listener) override {
+    return begin([this, memo] { return wrapped().write_memo(memo); }, listener);
+  }
+
+  // The node calls these one at a time.
+  Result<std::optional<RecoveredState>> open() override { return idle().open(); }
+  Result<std::optional<RecoveredState>> open_lazily() override { return idle().open_lazily(); }
+  std::error_code format(const Identity& identity, const Configuration& genesis) override {
+    return idle().format(identity, genesis);
+  }
+  std::error_code write(const WriteBatch& batch) override { return idle().write(batch); }
+  std::error_code publish(std::unique_ptr<SnapshotWriter> snapshot, const WriteBatch& batch) override {
+    return idle().publish(std::move(snapshot), batch);
+  }
+  std::error_code write_memo(std::string_view memo) override { return idle().write_memo(memo); }
+  std::error_code tend() override { return idle().tend(); }
+  Result<std::uint64_t> free_bytes() override { return idle().free_bytes(); }
+  Result<Salvage*> salvage() override { return idle().salvage(); }
+
+ private:
+  Storage& idle() {
+    if (listener_ != nullptr) throw std::logic_error("the node called the storage while a write was running");
+    return wrapped();
+  }
+  bool begin(std::function<std::error_code()> write, WriteListener& listener) {
+    idle();
+    write_ = std::move(write);
+    listener_ = &listener;
+    runtime_.submit(Lane::storage, *this);
+    return true;
+  }
+  void run() noexcept override {
+    try {
+      result_ = write_();
+    } catch (...) {
+      result_ = errc::io_error;
+    }
+  }
+  void done() noexcept override { std::exchange(listener_, nullptr)->on_written(result_); }
+
+  Runtime& runtime_;
+  std::function<std::error_code()> write_;
+  WriteListener* listener_ = nullptr;  // while a write runs
+  std::error_code result_;
+};
+
 }  // namespace
 
-std::unique_ptr<Storage> watched(std::unique_ptr<Storage> storage, NodeId node, const Watchers& watchers,
+std::unique_ptr<Storage> watched(std::unique_ptr<Storage> storage, NodeId node, Watchers& watchers,
                                  SimulatedDisk* disk) {
   return std::make_unique<WatchedStorage>(std::move(storage), node, watchers, disk);
 }
 
-std::unique_ptr<Storage> watched_with_begun_writes(std::unique_ptr<Storage> storage, NodeId node,
-                                                   const Watchers& watchers) {
+std::unique_ptr<Storage> watched_with_begun_writes(std::unique_ptr<Storage> storage, NodeId node, Watchers& watchers) {
   return std::make_unique<WatchedBegunWrites>(std::move(storage), node, watchers, nullptr);
 }
 
-std::unique_ptr<StateMachine> watched(std::unique_ptr<StateMachine> machine, NodeId node, const Watchers& watchers,
+std::unique_ptr<StateMachine> watched(std::unique_ptr<StateMachine> machine, NodeId node, Watchers& watchers,
                                       const SimulatedDisk* disk) {
   return std::make_unique<WatchedMachine>(std::move(machine), node, watchers, disk);
+}
+
+std::unique_ptr<Storage> with_async_writes(std::unique_ptr<Storage> storage, Runtime& runtime) {
+  return std::make_unique<AsyncWrites>(std::move(storage), runtime);
 }
 
 }  // namespace libraft::testkit

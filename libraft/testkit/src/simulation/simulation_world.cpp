@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <chrono>
 #include <utility>
-#include "simulation/async_writes.hpp"
 
 namespace libraft::testkit {
 
@@ -48,10 +47,7 @@ Simulation::World::World(const SimulationOptions& options, StateMachineFactory s
       state_machine_(std::move(state_machine)),
       storage_(std::move(storage)),
       disk_storage_(std::move(disk_storage)),
-      first_(*this),
-      heap_(own_heap_),
-      own_network_(std::in_place, heap_, watchers_, options.seed, options.nodes, LinkFaults{}),
-      network_(*own_network_),
+      network_(heap_, watchers_, options.seed, options.nodes, LinkFaults{}),
       agenda_(heap_) {
   LinkFaults links;
   links.loss_ppm = options.loss_ppm;
@@ -59,24 +55,13 @@ Simulation::World::World(const SimulationOptions& options, StateMachineFactory s
   links.delay_min = options.message_delay_min;
   links.delay_max = options.message_delay_max;
   network_.set_all(links);
-  add_members();
-}
-
-void Simulation::World::add_members() {
   SimulatedRuntime::Host& host = *this;
   for (std::uint64_t value = 1; value <= options_.nodes; ++value) {
     const NodeId id{value};
     Member member;
     member.id = id;
-    if (is_guest()) {
-      const Member& machine = first_.member(id);
-      member.runtime =
-          std::make_unique<SimulatedRuntime>(*machine.runtime, host, options_.seed, options_.work_delay_max);
-      member.disk = machine.disk;
-    } else {
-      member.runtime = std::make_unique<SimulatedRuntime>(heap_, host, id, options_.seed, options_.work_delay_max);
-      if (disk_storage_.make) member.disk = std::make_unique<SimulatedDisk>(options_.seed, id);
-    }
+    member.runtime = std::make_unique<SimulatedRuntime>(heap_, host, id, options_.seed, options_.work_delay_max);
+    if (disk_storage_.make) member.disk = new_disk(member);
     member.steps = std::make_unique<Steps>(watchers_, id);
     members_.push_back(std::move(member));
     const bool is_first = options_.first_voters == 0 || value <= options_.first_voters;
@@ -87,25 +72,20 @@ void Simulation::World::add_members() {
 Simulation::World::~World() {
   watchers_.clear();  // they may be destroyed already
   for (Member& member : members_) {
-    if (member.node) is_guest() ? end_guest(member, Unsynced::lost) : bury(member, Unsynced::lost);
+    if (member.node) bury(member, Unsynced::lost);
   }
-  std::erase(first_.guests_, this);
 }
 
 void Simulation::World::start(Member& member) {
   if (member.node && member.has_failed && !member.runtime->is_inside()) bury(member, Unsynced::kept);
-  if (member.node || (is_guest() && !is_up(first_.member(member.id)))) return;
+  if (member.node) return;
   ++member.lives;
   member.has_failed = false;
   member.runtime->begin_life();
   if (member.disk) member.disk->begin_life();
-  if (member.log) member.log->open();
   watchers_.on_started(member.id, member.lives);
   const std::uint64_t seed = options_.seed * 1000003 + member.id.value * 1009 + member.lives;
-  if (member.budget) member.budget->forget_nodes();
   node::Setup setup{.randomness = {seed, {seed}}, .limits = limits_of(member.id), .provenance = provenance};
-  if (const auto& budget = first_.member(member.id).budget)
-    setup.sharing = node::sharing_of(budget->shared(), budget->space());
   if (!watchers_.empty()) setup.listener = member.steps.get();
   setup.on_leadership = [this, id = member.id](Term term) { watchers_.on_settled_leadership(id, term); };
   setup.release = member.release.cluster_version;
@@ -119,7 +99,6 @@ NodeOptions Simulation::World::options_of(const Member& member) const {
   NodeOptions options;
   options.cluster = {1};
   options.id = member.id;
-  if (is_on_hosts()) options.group = group_;
   const auto is_self = [&](const Peer& peer) { return peer.id == member.id; };
   if (std::any_of(genesis_.voters.begin(), genesis_.voters.end(), is_self)) options.bootstrap = genesis_;
   options.core = options_.core;
@@ -131,17 +110,13 @@ NodeOptions Simulation::World::options_of(const Member& member) const {
 
 Components Simulation::World::components_of(Member& member) {
   Components components;
-  components.transport = is_on_hosts() ? first_.endpoints_->transport(member.id, group_)
-                                       : std::make_unique<SimulatedCard>(network_, member.id);
+  components.transport = std::make_unique<SimulatedCard>(network_, member.id);
   components.storage = storage_of(member);
   storage_version_ = std::min(storage_version_, components.storage->newest_cluster_version());
   components.state_machine = state_machine_(member.id);
   components.observer = std::make_shared<Listener>(*this, member.id);
-  if (is_on_hosts()) {
-    components.storage = watched_with_begun_writes(std::move(components.storage), member.id, watchers_);
-  } else if (!watchers_.empty() || member.disk) {
+  if (!watchers_.empty() || member.disk)
     components.storage = watched(std::move(components.storage), member.id, watchers_, member.disk.get());
-  }
   if (options_.begins_writes) components.storage = with_async_writes(std::move(components.storage), *member.runtime);
   if (!watchers_.empty()) {
     components.state_machine =
@@ -151,10 +126,6 @@ Components Simulation::World::components_of(Member& member) {
 }
 
 std::unique_ptr<Storage> Simulation::World::storage_of(Member& member) const {
-  return is_on_hosts() ? first_.member(member.id).log->log().storage(group_) : offline_storage_of(member);
-}
-
-std::unique_ptr<Storage> Simulation::World::offline_storage_of(Member& member) const {
   return member.disk ? disk_storage_.make(member.disk->files(), member.id) : storage_(member.id);
 }
 
@@ -168,20 +139,14 @@ void Simulation::World::crash(Member& member, Unsynced unsynced) {
 }
 
 void Simulation::World::bury(Member& member, Unsynced unsynced) {
-  if (is_guest()) return first_.bury(first_.member(member.id), unsynced);
   member.doom.reset();
   member.runtime->end_life();  // first, so that none of its jobs run
-  if (!is_on_hosts()) {
-    network_.detach(member.id);
-    network_.close_connections(member.id);
-  }
+  network_.detach(member.id);
+  network_.close_connections(member.id);
   if (member.disk) member.disk->files().power_off();  // the destructors below must not change files
   if (member.state_disk) member.state_disk->files().power_off();
-  for (World* const guest : guests_) guest->end_guest(guest->member(member.id), unsynced);
   member.node.reset();
   member.backups.clear();
-  if (member.budget) member.runtime->end_life();  // again, because the node may have been granted a place meanwhile
-  if (member.log) member.log->close();
   SimulatedDisk::Loss loss;
   if (member.disk) loss = member.disk->crash(unsynced);
   note("process.crash", member.id,
@@ -195,10 +160,13 @@ void Simulation::World::bury(Member& member, Unsynced unsynced) {
 }
 
 void Simulation::World::notice_deleted_folder(Member& member) {
-  if (!std::exchange(member.is_folder_deleted, false)) return;
   // Only now, because a state machine need not survive the loss of its files while it runs.
-  for (World* const group : groups()) group->forget_replica(group->member(member.id));
-  if (member.log) member.log->forget_damage();
+  if (std::exchange(member.is_folder_deleted, false)) forget_data(member);
+}
+
+void Simulation::World::forget_data(Member& member) {
+  if (member.state_disk) member.state_disk->files().erase_all();
+  watchers_.on_disk_lost(member.id);
 }
 
 void Simulation::World::stop(Member& member) {
@@ -219,12 +187,9 @@ void Simulation::World::stop(Member& member) {
 void Simulation::World::begin_stop(Member& member) {
   if (!is_up(member)) return;
   note("process.stop", member.id);
-  for (World* const guest : guests_) guest->begin_stop(guest->member(member.id));
-  const auto on_stopped = [this, &member, life = member.lives](std::error_code error) {
-    agenda_.at(heap_.now(), [this, &member, life, error] {
-      if (!member.node || member.lives != life) return;
-      // The log of a host goes on, and may still have a write of a node whose stop has timed out.
-      error&& is_guest() ? begin_stop(member) : leave(member);
+  const auto on_stopped = [this, &member, life = member.lives](std::error_code) {
+    agenda_.at(heap_.now(), [this, &member, life] {
+      if (member.node && member.lives == life) leave(member);
     });
   };
   member.node->stop({}, detail::make_completion<std::error_code>(on_stopped));
@@ -235,65 +200,12 @@ void Simulation::World::leave(Member& member) {
   member.runtime->finish_posts();
   if (!member.node) return;
   member.runtime->end_life();
-  if (!is_on_hosts()) network_.detach(member.id);
-  for (World* const guest : guests_) guest->end_guest(guest->member(member.id), Unsynced::kept);
+  network_.detach(member.id);
   member.node.reset();
   member.backups.clear();
-  if (member.budget) member.runtime->end_life();  // as in bury()
-  if (member.log) member.log->close();
   // The power can fail during the last writes of a stop. The next start must not find the disk still switched off.
-  if (!is_guest() && member.disk && member.disk->has_lost_power()) return bury(member, Unsynced::drawn);
+  if (member.disk && member.disk->has_lost_power()) return bury(member, Unsynced::drawn);
   notice_deleted_folder(member);
-}
-
-bool Simulation::World::damage(Member& member, DiskPart part) {
-  if (!member.disk || !disk_storage_.find || member.disk->is_damaged()) return false;
-  const auto damaged = static_cast<std::size_t>(
-      std::count_if(members_.begin(), members_.end(), [](const Member& m) { return m.disk->is_damaged(); }));
-  const Configuration& now = configuration();
-  const std::size_t outgoing = now.outgoing_voters.size();
-  const std::size_t voters = outgoing == 0 ? now.voters.size() : std::min(now.voters.size(), outgoing);
-  if (damaged + 1 > (voters - 1) / 2) return false;
-  const auto range = disk_storage_.find(member.disk->files(), member.id, part);
-  if (!range) return false;
-  const std::string where = member.disk->damage(*range);
-  if (where.empty()) return false;
-  static constexpr std::string_view kNames[] = {"disk.flip_hard_state", "disk.flip_log_middle", "disk.flip_log_tail",
-                                                "disk.flip_snapshot"};
-  note(kNames[static_cast<std::size_t>(part)], member.id, where);
-  watchers_.on_damaged(member.id);
-  return true;
-}
-
-bool Simulation::World::corrupt(Member& member, const Corruption& corruption) {
-  if (!member.disk) return false;
-  if (corruption.is_harmless) {
-    note("disk.torn_write", member.id, corruption.path + " is garbled at byte " + std::to_string(corruption.offset));
-    for (const World* const group : groups()) group->watchers_.on_garbled(member.id);
-    return corruption.apply_to(member.disk->files());
-  }
-  if (!(member.log ? member.log->corrupt(corruption) : corruption.apply_to(member.disk->files()))) return false;
-  const std::string& path = corruption.path;
-  const std::string offset = std::to_string(corruption.offset);
-  switch (corruption.kind) {
-    case Corruption::Kind::overwrite:
-      note("disk.overwritten", member.id,
-           path + ", " + std::to_string(corruption.bytes.size()) + " bytes at " + offset);
-      break;
-    case Corruption::Kind::removal:
-      note("disk.file_removed", member.id, path);
-      break;
-    case Corruption::Kind::cut:
-      note("disk.file_shortened", member.id, path + " to " + offset + " bytes");
-      break;
-    case Corruption::Kind::bad_sector:
-      note("disk.bad_sector", member.id, path + " at byte " + offset);
-      break;
-  }
-  for (const World* const group : groups()) {
-    if (!is_on_hosts() || is_used_by(path, group->group_)) group->watchers_.on_damaged(member.id);
-  }
-  return true;
 }
 
 const Configuration& Simulation::World::configuration() const {
@@ -323,87 +235,16 @@ bool Simulation::World::is_on_quorum_without(const Member& member, LogId last) c
   return is_on_majority(now.voters) && (now.outgoing_voters.empty() || is_on_majority(now.outgoing_voters));
 }
 
-bool Simulation::World::lose_entries(Member& member) {
-  if (member.node || (member.disk && member.disk->is_damaged())) return false;
-  const std::unique_ptr<Storage> storage = storage_of(member);
-  const auto state = storage->open();
-  if (!state || !*state) return false;
-  const LogId covered = (*state)->snapshot ? (*state)->snapshot->last : LogId{};
-  const LogIndex first = next(std::max((*state)->start.index, covered.index));
-  const LogId last = (*state)->last;
-  if (last.index < first || !is_on_quorum_without(member, last)) return false;
-  WriteBatch batch;
-  batch.truncate_from = first;
-  if (storage->write(batch)) return false;
-  note("disk.lost_entries", member.id, std::to_string(first.value) + " to " + std::to_string(last.index.value));
-  watchers_.on_entries_lost(member.id, first);
-  return true;
-}
-
-bool Simulation::World::replace_disk(Member& member) {
-  if (member.node || !member.disk) return false;
-  if (member.log) {  // it refers to the disk, as all groups do
-    member.disk->files().erase_all();
-    member.log->forget_damage();
-  } else {
-    member.disk = std::make_unique<SimulatedDisk>(options_.seed + member.lives, member.id);
-  }
-  note("disk.replaced", member.id);
-  for (World* const group : groups()) group->forget_replica(group->member(member.id));
-  return true;
-}
-
-bool Simulation::World::restore_disk(Member& member, const DiskImage& copy) {
-  if (member.node || !member.disk) return false;
-  member.disk->files().restore(copy);
-  member.disk->forget_flip();
-  if (member.log) member.log->forget_damage();
-  note("disk.restored", member.id);
-  for (const World* const group : groups()) group->watchers_.on_disk_restored(member.id);
-  return true;
-}
-
-bool Simulation::World::delete_folder(Member& member) {
-  if (!member.disk || !is_up(member)) return false;
-  member.disk->files().erase_all();
-  member.disk->forget_flip();
-  member.is_folder_deleted = true;
-  note("disk.folder_deleted", member.id);
-  for (const World* const group : groups()) group->watchers_.on_folder_deleted(member.id);
-  return true;
-}
-
-bool Simulation::World::swap_disk(Member& member) {
-  if (member.node || !member.disk) return false;
-  if (!member.spare_disk) member.spare_disk = std::make_unique<SimulatedDisk>(options_.seed + member.lives, member.id);
-  member.disk->free();  // free_disk() would not reach it any more
-  member.spare_disk->files().set_block_bytes(member.disk->files().block_bytes("/"));
-  member.disk.swap(member.spare_disk);
-  if (member.state_disk) {
-    FaultFileSystem& files = member.state_disk->files();
-    const std::optional<DiskImage> spare = std::exchange(member.spare_state, files.image());
-    files.restore(spare ? *spare : FaultFileSystem().image());
-  }
-  note("disk.swapped", member.id);
-  watchers_.on_disk_swapped(member.id);
-  return true;
-}
-
-FaultFileSystem& Simulation::World::state_machine_disk(Member& member) const {
+SimulatedDisk& Simulation::World::state_disk_of(Member& member) const {
   // Another seed, so that a crash treats the two disks of a node independently.
   if (!member.state_disk) member.state_disk = std::make_unique<SimulatedDisk>(~options_.seed, member.id);
-  return member.state_disk->files();
+  return *member.state_disk;
 }
 
 // Reports of the nodes.
 
 void Simulation::World::on_protocol_ran(NodeId id) {
   Member& member = this->member(id);
-  if (is_on_hosts()) {
-    SimulatedBudget& budget = *first_.member(id).budget;
-    budget.note(group_, member.node->permits_held(), member.node->core());
-    watchers_.on_host_usage(id, budget.mean_bytes());
-  }
   if (!watchers_.empty()) {
     if (const Core* core = member.node->core()) {
       if (!member.has_failed) watchers_.on_stepped(id, *core);
@@ -423,8 +264,6 @@ void Simulation::World::bury_the_doomed(Member& member) {
   } else if ((member.disk && member.disk->has_lost_power()) ||
              (member.state_disk && member.state_disk->files().power_is_off())) {
     bury(member, Unsynced::drawn);
-  } else if (is_on_hosts()) {
-    first_.member(member.id).log->poll();
   }
 }
 
@@ -443,7 +282,7 @@ void Simulation::World::on_state(NodeId id, NodeState state) {
   }
 }
 
-void Simulation::World::note(std::string_view kind, NodeId node, std::string detail) const {
+void Simulation::World::note(std::string_view kind, NodeId node, std::string detail) {
   if (!watchers_.empty()) watchers_.on_fault({kind, node, {}, std::move(detail)});
 }
 
@@ -453,7 +292,6 @@ void Simulation::World::move_to(TimePoint time) {
   if (time == told_ || watchers_.empty()) return;
   told_ = time;
   watchers_.on_time(time);
-  for (const World* const guest : guests_) guest->watchers_.on_time(time);
 }
 
 bool Simulation::World::run_until(const std::function<bool()>& condition, Duration limit) {

@@ -6,7 +6,6 @@
 #include <libraft/testkit/simulation.hpp>
 
 #include <string>
-#include <utility>
 #include <vector>
 
 namespace libraft::testkit {
@@ -28,9 +27,8 @@ struct Found {
 std::vector<Found> noticeable_records(const FaultFileSystem& disk, const std::string& folder) {
   FaultFileSystem copy;  // because reading the disk itself would count as a call of the node
   for (const std::string& path : disk.paths()) {
-    if (const auto contents = disk.durable_contents(path); contents && path.starts_with(folder + "/")) {
+    if (const auto contents = disk.durable_contents(path); contents && path.starts_with(folder + "/"))
       copy.put(path, *contents);
-    }
   }
   std::vector<Found> records;
   std::size_t last_write = 0;

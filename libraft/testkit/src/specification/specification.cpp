@@ -1,8 +1,6 @@
 // The check of a step, and the rules that do not depend on a single event: roles, elections and the commit index.
 #include "specification/specification.hpp"
 
-#include <algorithm>
-
 namespace libraft::testkit {
 namespace {
 

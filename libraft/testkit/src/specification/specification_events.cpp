@@ -10,9 +10,7 @@ namespace libraft::testkit {
 /// campaign.
 void Specification::take(const CoreStep& step, const TimeAdvanced&) {
   const CoreStatus& after = step.after;
-  if (loss_.is_patience_finite()) {
-    after.loss.is_suspected ? loss_.lose_patience(log_.last()) : loss_.end_suspicion();
-  }
+  if (loss_.is_patience_finite()) after.loss.is_suspected ? loss_.lose_patience(log_.last()) : loss_.end_suspicion();
   const bool is_unfit = is_stuck(after.health) || after.is_replication_stalled;
   if (role_ == Role::leader) {
     leadership_.was_impaired = leadership_.was_impaired || after.health.is_lasting;

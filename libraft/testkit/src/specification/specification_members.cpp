@@ -250,9 +250,8 @@ void Specification::judge_goal(const Configuration& before, const Configuration&
   must(after.goal || !before.goal || after.outgoing_voters.empty(), "a goal is forgotten in joint consensus (§4.3)");
   if (!after.goal) return;
   for (const auto* peers : {&goal.voters, &goal.learners}) {
-    for (const auto& [id, address] : *peers) {
+    for (const auto& [id, address] : *peers)
       must(has_member(after, id), "node {} shall become a member, and gets no entries (§4.2.1)", id.value);
-    }
   }
   const std::set<NodeId> voters = ids_of(after.voters);
   // On the way to the goal, only its voters may be added, and at most as many others may leave.
@@ -271,9 +270,8 @@ void Specification::judge_goal(const Configuration& before, const Configuration&
 
 /// The attributes of a member change only as requested, or when the cluster gets its first ones. They end with it.
 void Specification::judge_attributes(const Configuration& before, const Configuration& after) {
-  for (const MemberAttributes& member : after.attributes) {
+  for (const MemberAttributes& member : after.attributes)
     must(has_member(after, member.id), "node {} has attributes, and is no member", member.id.value);
-  }
   if (before.versions.cluster < kOldestClusterVersion && before.attributes.empty()) return;
   for (const auto* list : {&before.attributes, &after.attributes}) {
     for (const MemberAttributes& member : *list) {

@@ -15,9 +15,8 @@ namespace libraft::testkit {
 class SpecifiedLog {
  public:
   explicit SpecifiedLog(const RecoveredState& recovered) : start_(recovered.start), last_(recovered.start) {
-    for (const LogId& end : recovered.term_runs) {
+    for (const LogId& end : recovered.term_runs)
       while (last_.index < end.index) append(end.term);
-    }
   }
 
   [[nodiscard]] LogId start() const { return start_; }

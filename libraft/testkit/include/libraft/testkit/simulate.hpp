@@ -130,8 +130,8 @@ struct Service {
   /// Without it, simulate() uses another instance of `machine`. This finds results that differ between runs, but not
   /// results that are always wrong.
   std::function<std::unique_ptr<StateMachine>()> model = {};
-  /// Describes the service if its state is a map from keys to values. Set it instead of `model`, because it lets
-  /// simulate() check every read. With `model`, simulate() cannot check reads of old states.
+  /// Describes the service if its state is a map from keys to values. Set it instead of `model`, because simulate()
+  /// then checks the reads of old states without applying all commands again.
   std::optional<KeyValueLanguage> key_value = {};
   /// Returns a command that a client sends.
   ///
@@ -170,11 +170,22 @@ struct Service {
   /// return the error, unless it can go on without harm. With `machine`, simulate() keeps the state on that disk itself
   /// in such runs, as a snapshot.
   bool handles_disk_errors = false;
-  /// Fails a large search in which a waiver exceeds its share of the runs (rule iT3). docs/internals/checks.md has the
-  /// shares and the conditions. They fit the service of `raft_sim`; yours may need more waivers without having a bug.
+  /// Fails a large search in which a waiver exceeds its share of the runs (rule iT3 of
+  /// docs/internals/checks.md). The shares fit the service of `raft_sim`; yours may need more waivers without having a
+  /// bug.
   bool bounds_waivers = false;
   /// Set it to `always` if your state machine uses AppliedCommand::time(). The simulator has the wall clocks.
   Stamps stamps_commands = Stamps::never;
+};
+
+/// A run in which a rule was violated. Rule iT3 is about a whole search, so it has the first seed and no plan.
+struct FailedRun {
+  std::uint64_t seed = 0;         ///< the seed of the run
+  std::string invariant;          ///< the id of the rule, such as "iS1"; docs/internals/checks.md explains it
+  std::string sentence;           ///< a sentence that says what happened
+  std::string replay;             ///< a command that repeats the run, or its SimulateOptions as C++
+  std::vector<std::string> plan;  ///< the faults that cause the violation, in words
+  std::size_t plan_before = 0;    ///< the number of faults before the search for fewer
 };
 
 /// The options of simulate().
@@ -203,25 +214,14 @@ struct SimulateOptions {
   ///
   /// Use it to learn the seed if your service ends the process.
   std::function<void(std::uint64_t seed)> on_run = {};
-  /// Makes each machine a host of several groups on one shared_log, which replaces the storage of the Service. See
-  /// docs/using/simulation.md.
+  /// Makes each machine a GroupHost, whose shared_log replaces the storage of the Service. `nodes` is then the number
+  /// of first hosts, from 3 to 5. See docs/using/simulation.md.
   bool hosts = false;
-  /// With `hosts`: whether a run has routing, a placement, and an operator who moves, recovers and restores groups.
-  /// Such a run takes no `nodes`. It has its own kinds of `faults`, which `--placement --faults list` prints.
-  ///
-  /// By default, each odd seed has a placement if Service::uses_submit is set, and none of `faults`, `only_events`,
-  /// `nodes` and `seconds`.
+  /// With `hosts`: whether an operator changes the placement during the faults, and moves, recovers and restores
+  /// groups. That needs snapshots. By default, each odd seed has such an operator.
   std::optional<bool> placement = {};
-};
-
-/// A run in which a rule was violated. Rule iT3 is about a whole search, so it has the first seed and no plan.
-struct FailedRun {
-  std::uint64_t seed = 0;         ///< the seed of the run
-  std::string invariant;          ///< the id of the rule, such as "iS1"; docs/internals/checks.md explains it
-  std::string sentence;           ///< a sentence that says what happened
-  std::string replay;             ///< a command that repeats the run, or its SimulateOptions as C++
-  std::vector<std::string> plan;  ///< the faults that cause the violation, in words
-  std::size_t plan_before = 0;    ///< the number of faults before the search for fewer
+  /// Receives a failed run at once, before the search for fewer faults, in the thread of the run. May be empty.
+  std::function<void(const FailedRun&)> on_finding = {};
 };
 
 /// The result of simulate().
@@ -242,7 +242,6 @@ struct SimulateReport {
   std::map<std::string, std::uint64_t> effects;
   std::map<std::string, std::uint64_t> marks;  ///< how often each coverage mark was reached
   /// How many runs used each waiver, that is, helped the cluster or left out a check. Unused waivers are absent.
-  /// docs/internals/checks.md lists them.
   std::map<std::string, std::uint64_t> waivers = {};
   /// How often each pair of features, such as "relay + repair", became active at the same moment in one group.
   std::map<std::string, std::uint64_t> pairs = {};

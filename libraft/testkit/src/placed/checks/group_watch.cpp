@@ -46,19 +46,14 @@ void GroupWatch::expect_histories() {
   expect_strangers();
 }
 
-void GroupWatch::expect_strangers() {
-  for (History& history : histories_) history.checks.expect_strangers();
-}
-
 History& GroupWatch::add_history(bool has_model) {
-  const auto make = [this, has_model](FaultFileSystem& files) {
-    const bool is_of_user = group_ != routing::kPlacementGroup;
-    return has_model && is_of_user ? for_tagged_commands(make_model(stage_.service, files)) : nullptr;
-  };
+  const bool is_modelled = has_model && stage_.is_checked && group_ != routing::kPlacementGroup;
   History& history = histories_.emplace_back(
-      make, CheckOptions{.specification = false,
-                         .describe_state = describer(),
-                         .has_unread_damage = [this](NodeId host) { return on(host).is_damaged(); }});
+      is_modelled ? for_tagged_commands(make_model(stage_.service)) : nullptr,
+      CheckOptions{.specification = false,
+                   .describe_state = describer(),
+                   .has_unread_damage = [this](NodeId host) { return on(host).is_damaged(); },
+                   .is_state_disk_to_blame = std::bind_front(&GroupWatch::is_state_disk_to_blame, this)});
   if (!has_one_history_) history.checks.expect_strangers();
   history.checks.on_time(stage_.now());
   for (const auto& [id, operation] : open_) history.checks.on_invoked(operation);
@@ -102,10 +97,6 @@ void GroupWatch::give_up(History& history) {
   for (ReplicaWatch& replica : replicas_) replica.update_watchers();
 }
 
-void GroupWatch::give_up_all() {
-  for (History& history : histories_) give_up(history);
-}
-
 /// See state_describer().
 DescribeState GroupWatch::describer() {
   const Service& service = stage_.service;
@@ -113,6 +104,11 @@ DescribeState GroupWatch::describer() {
   if (group_ == routing::kPlacementGroup || !do_snapshots_differ) return {};
   return [this, &service](NodeId host) -> std::optional<std::string> {
     const RecordedMachine& machine = *machines.at(host);
+    // The description could meet the fault itself.
+    if (!stage_.has_state_in_memory && machine.disk() != nullptr && machine.disk()->may_refuse_writes()) {
+      stage_.waivers.insert(Waiver::state_unchecked);
+      return std::nullopt;
+    }
     if (service.describe_state) return service.describe_state(machine.inner());
     const Result<std::string> state = state_of(machine.inner());
     return state ? std::optional(*state) : std::nullopt;
@@ -202,6 +198,11 @@ void GroupWatch::report() {
   }
 }
 
+bool GroupWatch::is_state_disk_to_blame(NodeId host, const Failure& failure) const {
+  const SimulatedDisk* const disk = machines.at(host) != nullptr ? machines.at(host)->disk() : nullptr;
+  return disk != nullptr && disk->has_had_fault() && fits_state_disk(failure);
+}
+
 void GroupWatch::check_durability(NodeId host) {
   const History* const history = on(host).history();
   if (history != nullptr && history->is_checked && !history->checks.ledger().is_committed_durable())
@@ -216,7 +217,7 @@ void GroupWatch::finish() {
 void GroupWatch::finish(History& history) {
   Checks& checks = history.checks;
   if (history.is_checked) checks.clients().finish();
-  if (checks.clients().reads_not_judged() != 0) stage_.waivers.insert(Waiver::read_unchecked);
+  stage_.marks["host_group_slept"] += checks.sleep().sleeps();
   if (checks.space().has_excused()) stage_.waivers.insert(Waiver::small_log_kept);
   for (const auto& [mark, times] : checks.marks()) {
     if (times != 0) stage_.marks[std::string(mark)] += times;

@@ -4,7 +4,6 @@
 // work together, which counts as a waiver.
 #pragma once
 
-#include "placed/checks/history.hpp"
 #include "placed/checks/recorded_machine.hpp"
 #include "placed/checks/replica_watch.hpp"
 #include "placed/stage.hpp"
@@ -42,7 +41,9 @@ class GroupWatch final : public Watcher {
   /// The group may get further histories from now on.
   void expect_histories();
   /// Its nodes may meet those of another cluster.
-  void expect_strangers();
+  void expect_strangers() {
+    for (History& history : histories_) history.checks.expect_strangers();
+  }
 
   // iV7: a placed group begins at the version that the placement knows, also while one of its hosts is down.
 
@@ -62,6 +63,8 @@ class GroupWatch final : public Watcher {
   void report();
   /// Checks that a quorum has all that the history on this host has committed.
   void check_durability(NodeId host);
+  /// Returns whether the disk of the state machine on this host has had a fault that explains the failure.
+  [[nodiscard]] bool is_state_disk_to_blame(NodeId host, const Failure& failure) const;
   /// Call it at the end of a run.
   void finish();
 
@@ -76,7 +79,9 @@ class GroupWatch final : public Watcher {
   /// Returns null if the node has none.
   [[nodiscard]] History* history_of(Incarnation member) const;
   void give_up(History& history);
-  void give_up_all();
+  void give_up_all() {
+    for (History& history : histories_) give_up(history);
+  }
   void fail(std::string_view invariant, NodeId host, std::string_view sentence);
 
   Watchers of_network;

@@ -63,9 +63,8 @@ struct UntaggingModel final : Model {
   Bytes apply(LogId id, const Bytes& command) override { return model->apply(id, untagged(command.view())); }
   void use_version(std::uint32_t version, LogId since) override { model->use_version(version, since); }
   void use_time(WallTime time) override { model->use_time(time); }
-  std::optional<Result<Bytes>> query(LogIndex index, std::string_view request) override {
-    return model->query(index, request);
-  }
+  bool has_passed(LogIndex index) const override { return model->has_passed(index); }
+  Result<Bytes> query(LogIndex index, std::string_view request) override { return model->query(index, request); }
   const std::unique_ptr<Model> model;
 };
 

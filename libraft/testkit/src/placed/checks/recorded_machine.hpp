@@ -5,10 +5,10 @@
 #pragma once
 
 #include "checks/model.hpp"
+#include "simulation/simulated_disk.hpp"
 
 #include <libraft/durable_state.hpp>
 #include <libraft/state_machine.hpp>
-#include <libraft/testkit/fault_file_system.hpp>
 
 #include <cstdint>
 #include <functional>
@@ -26,7 +26,9 @@ using StatesByIndex = std::map<LogIndex, StateId>;
 
 /// The disk of a durable state machine.
 struct StateDisk {
-  FaultFileSystem files;
+  StateDisk(std::uint64_t seed, NodeId host) : disk(seed, host) {}
+
+  SimulatedDisk disk;
   StatesByIndex states;  ///< that it has had
 };
 
@@ -47,7 +49,8 @@ class RecordedMachine final : public StateMachine, private DurableState {
   RecordedMachine(std::unique_ptr<StateMachine> machine, StateDisk* disk, Advance advance);
 
   [[nodiscard]] StateMachine& inner() const { return *machine_; }
-  [[nodiscard]] StateId state() const { return state_; }
+  /// Returns null unless the state is durable.
+  [[nodiscard]] SimulatedDisk* disk() const { return disk_ != nullptr ? &disk_->disk : nullptr; }
   /// From now on, with injected_restore_error().
   void fail_restores() { fails_restores_ = true; }
 

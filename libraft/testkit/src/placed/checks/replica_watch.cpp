@@ -6,7 +6,6 @@
 #include "placed/checks/group_watch.hpp"
 
 #include <algorithm>
-#include <utility>
 #include <variant>
 
 namespace libraft::testkit::placed {
@@ -43,10 +42,6 @@ void ReplicaWatch::update_watchers() {
 void ReplicaWatch::on_rolled_back() {
   watchers.on_disk_lost(host_);
   for (auto& [storage, absent] : absent_) absent.is_old_copy = true;
-}
-
-void ReplicaWatch::on_start_forgotten() {
-  may_forget_start_ = true;
 }
 
 void ReplicaWatch::on_disk_lost(NodeId /*host*/) {

@@ -6,15 +6,42 @@
 // - to that of the first leader that it follows, if it is empty, unless it then founds another cluster.
 #pragma once
 
-#include "placed/checks/history.hpp"
+#include "checks/checks.hpp"
 #include "simulation/simulation_watchers.hpp"
 #include "specification/specification.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
+#include <utility>
+#include <vector>
 
 namespace libraft::testkit::placed {
+
+/// The checks of a single cluster, for one history of a group.
+struct History {
+  /// `own` may be null.
+  History(std::unique_ptr<Model> own, CheckOptions options)
+      : model(std::move(own)), checks(with_model(std::move(options))) {}
+
+  [[nodiscard]] bool has_first_voters(const std::vector<Peer>& voters) const {
+    const auto is_same = [](const Peer& a, const Peer& b) { return a.id == b.id; };
+    return std::is_permutation(voters.begin(), voters.end(), first_voters.begin(), first_voters.end(), is_same);
+  }
+
+  const std::unique_ptr<Model> model;
+  Checks checks;
+  std::vector<Peer> first_voters;  ///< empty if it has begun with data
+  bool is_checked = true;
+
+ private:
+  [[nodiscard]] CheckOptions with_model(CheckOptions options) const {
+    options.model = model.get();
+    return options;
+  }
+};
 
 class GroupWatch;
 
@@ -31,7 +58,7 @@ class ReplicaWatch final : private Watcher {
   /// The host has an earlier image of its disk.
   void on_rolled_back();
   /// Damage may have taken the record of the last start.
-  void on_start_forgotten();
+  void on_start_forgotten() { may_forget_start_ = true; }
   /// Call it when a history is no longer checked.
   void update_watchers();
 
@@ -61,6 +88,7 @@ class ReplicaWatch final : private Watcher {
   void on_published(NodeId /*host*/, const SnapshotMeta& meta, const WriteBatch& /*batch*/,
                     std::error_code error) override;
   void on_damaged(NodeId /*host*/) override { is_damaged_ = true; }
+  void on_folder_deleted(NodeId /*host*/) override { is_damaged_ = true; }
   void on_disk_lost(NodeId /*host*/) override;
 
   void find_history(const RecoveredState& state);

@@ -1,7 +1,6 @@
 #include "placed/checks/stored_replicas.hpp"
 
 #include "host/data/set_aside_record.hpp"
-#include "simulation/log_folder.hpp"
 #include "storage/shared/shared_log.hpp"
 #include "storage/survivor.hpp"
 
@@ -21,9 +20,8 @@ class DiskReader {
   }
 
   std::vector<StoredReplica> read() {
-    for (const std::string_view folder : {kFirstFolder, kSecondFolder, kMountPoint}) {
+    for (const std::string_view folder : {kFirstFolder, kSecondFolder, kMountPoint})
       read_log(std::string(folder) + "/log");
-    }
     const std::string folder = std::string(kFirstFolder) + "/set_aside/";
     constexpr std::string_view kSuffix = ".record";
     for (const std::string& path : files_.paths()) {

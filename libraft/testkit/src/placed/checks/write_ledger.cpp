@@ -47,7 +47,7 @@ StateId WriteLedger::advance(StateId before, std::uint64_t number, LogId at, con
                                    write.group.value, write.is_refused ? "after its refusal" : "twice"));
   }
   note_history(write.group, origin);
-  states_.push_back({before, states_[before].length + 1, at, origin});
+  states_.push_back({before, states_[before].length + 1, at, origin, number});
   return write.states.emplace_back(states_.size() - 1);
 }
 
@@ -94,15 +94,17 @@ void WriteLedger::end(std::uint64_t number, std::error_code error, LogIndex inde
     fail("iM14", fmt::format("is sent to host {}, and executed by another cluster", write.gateway.host.value));
   const bool is_same_history = state.origin.founder == states_[write.floor].origin.founder;
   // The only voter of a group takes damage to its last write for a torn write, and goes on.
-  const auto is_lost_floor = [&write](const Write& each) { return each.acknowledged == write.floor && each.is_lost; };
+  const auto is_kept = [this](StateId each) {
+    return writes_[states_[each].write].acknowledged == each && !writes_[states_[each].write].is_lost;
+  };
+  StateId floor = write.floor;
+  while (floor != 0 && !is_kept(floor)) floor = states_[floor].parent;
   // A placement that is recovered from an older copy may not know of a deletion, and runs what is left of the group.
   const bool may_have_returned =
       group.may_be_deleted && std::any_of(replacements_.begin(), replacements_.end(),
                                           [](const Replacement& each) { return each.survivors.contains(GroupId{}); });
-  if (is_same_history && group.forks.empty() && !descends(write.acknowledged, write.floor)) {
-    if (std::any_of(writes_.begin(), writes_.end(), is_lost_floor)) {
-      stage_.waivers.insert(Waiver::lost_write_skipped);
-    } else if (may_have_returned) {
+  if (is_same_history && group.forks.empty() && !descends(write.acknowledged, floor)) {
+    if (may_have_returned) {
       stage_.waivers.insert(Waiver::deleted_group_returned);
     } else {
       fail("iM3", "is executed without one that was acknowledged before it began");

@@ -104,6 +104,7 @@ class LIBRAFT_EXPORT WriteLedger {
     std::size_t length = 0;
     LogId at = {};
     Origin origin = {};
+    std::uint64_t write = 0;  ///< that has led to it
   };
   struct Write {
     GroupId group;

@@ -1,23 +1,18 @@
 #include "placed/faults/incident.hpp"
 
 #include "core/members.hpp"
-#include "placed/faults/lost_hosts.hpp"
-#include "simulation/log_folder.hpp"
+#include "run/settings.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <chrono>
-#include <memory>
-#include <set>
 #include <utility>
 
 namespace libraft::testkit::placed {
 namespace {
 
 using namespace std::chrono_literals;
-using Kind = Incident::Kind;
 
 /// Cuts the entries behind the last configuration off, if the group has committed more than this log has.
 std::optional<LogIndex> cut_log(Storage& storage, LogIndex committed) {
@@ -33,57 +28,22 @@ std::optional<LogIndex> cut_log(Storage& storage, LogIndex committed) {
 
 }  // namespace
 
-std::string_view name_of(Kind kind) {
-  constexpr std::array<std::string_view, Incident::kKinds> kNames{"none",
-                                                                  "operator.restore_in_place",
-                                                                  "process.upgrade",
-                                                                  "process.disaster",
-                                                                  "process.address",
-                                                                  "disk.wiped_founder",
-                                                                  "disk.replaced",
-                                                                  "disk.lost_log",
-                                                                  "disk.swapped",
-                                                                  "disk.unmounted_folder",
-                                                                  "disk.old_image",
-                                                                  "operator.second_founding",
-                                                                  "operator.unwiped_spare",
-                                                                  "disk.lost_entries",
-                                                                  "disk.damage",
-                                                                  "operator.copy",
-                                                                  "operator.wrong_address",
-                                                                  "operator.unwiped_machine",
-                                                                  "operator.second_bootstrap",
-                                                                  "operator.import"};
-  return kNames.at(static_cast<std::size_t>(kind));
+std::vector<NodeId> neighbours_for(Fault kind) {
+  if (kind < Fault::wrong_address || kind > Fault::imported) return {};
+  return {{1}, {2}, {kind == Fault::wrong_address ? kHosts : 3}};
 }
 
-std::vector<NodeId> neighbours_for(Kind kind) {
-  if (kind < Kind::wrong_address) return {};
-  return {{1}, {2}, {kind == Kind::wrong_address ? kHosts : 3}};
-}
-
-Incident::Incident(Kind of_kind, const Actors& actors)
-    : kind(of_kind),
-      fleet_(actors.fleet),
-      faults_(actors.faults),
-      calls_(actors.calls),
-      recoveries_(actors.recoveries),
-      clients_(actors.clients),
-      random_(fleet_.stage.stream(Draws::event)) {
-  if (kind == Kind::unwiped_spare || kind == Kind::wrong_address) calls_.spared.insert(victim_ = {kHosts});
-  if (kind == Kind::restore) group_ = {3};
-  if (kind == Kind::restore || kind == Kind::old_image || random_.below(8) == 0) calls_.single_voters = {{3}};
-  if (kind == Kind::old_image) calls_.single_voters.insert({{2}, {4}});
-  if (kind == Kind::upgrade) calls_.single_voters.clear();
+Incident::Incident(Fault of_kind, const Actors& actors) : Actor(actors, Draws::event), kind(of_kind) {
+  if (kind == Fault::unwiped_spare || kind == Fault::wrong_address) calls_.spared.insert(victim_ = {kHosts});
+  if (kind == Fault::restore) group_ = {3};
+  if (kind == Fault::restore || kind == Fault::old_copy || random_.below(8) == 0) calls_.single_voters = {{3}};
+  if (kind == Fault::old_copy) calls_.single_voters.insert({{2}, {4}});
+  if (kind == Fault::upgrade || !has_snapshots(stage_.service)) calls_.single_voters.clear();
   for (SimulatedHost& each : fleet_.hosts) {
-    const bool may_have_two = kind != Kind::lost_log && kind != Kind::lost_entries;
-    if (kind == Kind::unmounted_folder || (may_have_two && random_.below(4) == 0))
+    const bool may_have_two = kind != Fault::lost_log && kind != Fault::lost_entries;
+    if (kind == Fault::unmounted_folder || (may_have_two && random_.below(4) == 0))
       each.setup.more_folders = {std::string(kSecondFolder)};
   }
-}
-
-void Incident::set_up() {
-  if (kind == Kind::unwiped_machine) neighbours_.run_earlier_cluster();
 }
 
 void Incident::end() {
@@ -94,23 +54,23 @@ void Incident::end() {
 bool Incident::begin() {
   // The procedures are for a cluster that exists. Before that, `cluster_exists` would prevent its bootstrap.
   const auto has_placement = [](const SimulatedHost& each) { return each.status({}).commit != LogIndex{}; };
-  if (kind != Kind::wiped_founder && std::ranges::none_of(fleet_.hosts, has_placement)) return false;
+  if (kind != Fault::wiped_founders && std::ranges::none_of(fleet_.hosts, has_placement)) return false;
   if (victim_ == NodeId{}) victim_ = fleet_.any_host(random_).id();
   switch (kind) {
-    case Kind::restore:
-    case Kind::unwiped_spare:
-    case Kind::import:
+    case Fault::restore:
+    case Fault::unwiped_spare:
+    case Fault::imported:
       calls_.back_up(fleet_.any_host(random_), group_);
-      return calls_.backups.contains(group_) && (kind != Kind::unwiped_spare || begin_drill());
-    case Kind::swapped_disk:
-    case Kind::unmounted_folder:
+      return calls_.backups.contains(group_) && (kind != Fault::unwiped_spare || begin_drill());
+    case Fault::swapped_disk:
+    case Fault::unmounted_folder:
       return swap_disk();
-    case Kind::old_image:
+    case Fault::old_copy:
       if (!choose_only_voter()) return false;
       take_image();
       if (follows_recovery_) recover_alone();
       return true;
-    case Kind::second_founding:
+    case Fault::second_founding:
       if (host().status({}).commit == LogIndex{} || !may_lose_disk()) return false;
       found_alone();
       return true;
@@ -171,79 +131,69 @@ void Incident::take_image_of_survivor() {
 void Incident::recover_alone() {
   constexpr Duration kOutage = 10s;
   const std::vector<Peer> voters = host().status({}).configuration.voters;
-  const NodeId survivor = voters.empty() ? victim_ : voters.at(random_.below(voters.size())).id;
+  const NodeId survivor = voters.empty() ? victim_ : any_of(voters).id;
   for (const NodeId id : fleet_.started) {
     if (id == survivor) continue;
-    fleet_.stage.strike("process.outage", id);
+    stage_.strike("process.outage", id);
     faults_.hold_down(id, kOutage);
   }
   fleet_.run_for(1s);
-  const auto has_ended = std::make_shared<bool>();
-  recoveries_.begin(fleet_.host(survivor), {.done = [has_ended](const Expected<RecoveryPlan>&) { *has_ended = true; }});
-  fleet_.run_until([&] { return *has_ended; }, kOutage);
+  static_cast<void>(fleet_.await<Expected<RecoveryPlan>>(
+      [&](auto done) { recoveries_.begin(fleet_.host(survivor), {.done = done}); }, kOutage));
   take_image_of_survivor();
   faults_.release();
   for (const NodeId id : fleet_.started) faults_.start(id);
 }
 
 void Incident::prepare() {
-  if (kind == Kind::second_founding) note_own_placement();
-  if (kind == Kind::old_image) take_image_of_survivor();
-  if (kind != Kind::old_image || random_.below(4) != 0) return;
+  if (kind == Fault::second_founding) note_own_placement();
+  if (kind == Fault::old_copy) take_image_of_survivor();
+  if (kind != Fault::old_copy || random_.below(4) != 0) return;
   const GroupId group = random_.below(2) == 0 ? group_ : GroupId{1 + random_.below(kGroups)};
   const NodeId to = fleet_.any_host(random_).id();
   calls_.ask(fleet_.any_host(random_), placement::Move{group, victim_, to});
 }
 
 bool Incident::strike() {
+  if (kind == Fault::recover) lose_two_hosts(actors_, random_);
+  if (kind == Fault::address) relocate();
+  if (kind == Fault::second_founding || kind == Fault::unwiped_spare) rejoin();
+  if (kind == Fault::lost_entries) lose_entries();
+  if (kind == Fault::wrong_address) neighbours_.add_host_of_trial();
+  if (kind == Fault::imported && calls_.backups.contains(group_)) neighbours_.bootstrap_beside_import(group_);
   switch (kind) {
-    case Kind::none:
-    case Kind::upgrade:
-      return true;
-    case Kind::restore:
+    case Fault::group_discard:
+      return discard_replica();
+    case Fault::restore:
       return restore_group();
-    case Kind::disaster:
-      lose_two_hosts({fleet_, faults_, calls_, recoveries_, clients_}, random_);
-      return true;
-    case Kind::new_address:
-      relocate();
-      return true;
-    case Kind::copy:
+    case Fault::copy:
       return start_copy();
-    case Kind::wiped_founder:
-    case Kind::lost_disk:
-    case Kind::lost_log:
+    case Fault::wiped_founders:
+    case Fault::lost_disk:
+    case Fault::lost_log:
+    case Fault::deleted_folder:
       return lose_disk();
-    case Kind::swapped_disk:
-    case Kind::unmounted_folder:
+    case Fault::swapped_disk:
+    case Fault::unmounted_folder:
       return swap_disk();
-    case Kind::old_image:
+    case Fault::old_copy:
       return roll_back();
-    case Kind::second_founding:
-    case Kind::unwiped_spare:
-      rejoin();
-      return true;
-    case Kind::lost_entries:
-      lose_entries();
-      return true;
-    case Kind::damage:
+    case Fault::rot:
+    case Fault::flip:
+    case Fault::lost_tail:
+    case Fault::snapshot_rot:
       return damage();
-    case Kind::wrong_address:
-      neighbours_.add_host_of_trial();
-      return true;
-    case Kind::unwiped_machine:
+    case Fault::unwiped_machine:
       return neighbours_.start_unwiped_machine();
-    case Kind::second_bootstrap:
+    case Fault::second_bootstrap:
       return neighbours_.bootstrap_beside_cluster();
-    case Kind::import:
-      if (calls_.backups.contains(group_)) neighbours_.bootstrap_beside_import(group_);
+    default:
       return true;
   }
-  return true;
 }
 
 void Incident::give_up() {
-  if (kind == Kind::second_founding || kind == Kind::unwiped_spare) return rejoin();
+  if (kind == Fault::second_founding || kind == Fault::unwiped_spare) return rejoin();
   if (!is_away_ || !host().may_refuse_start) return;
   host().crash();
   host().setup.cluster_exists = true;
@@ -274,7 +224,7 @@ bool Incident::may_lose_disk() {
 }
 
 void Incident::take_disk() {
-  fleet_.stage.strike(name_of(kind), victim_);
+  stage_.strike(kind, victim_);
   host().crash();
   host().machine.may_be_wiped = false;
   fleet_.site.meetings.allow_leaving(victim_);
@@ -283,17 +233,47 @@ void Incident::take_disk() {
   needs_recovery_ = needs_recovery_ || !calls_.single_voters.empty() || fleet_.placement_needs(victim_);
 }
 
+/// The host goes on with its open files for a while.
+void Incident::delete_folder() {
+  fleet_.destroy_data([this] { host().machine.disk.disk.files().erase_all(); });
+  for (GroupWatch& watch : fleet_.site.groups) watch.on(victim_).watchers.on_folder_deleted(victim_);
+  for (std::uint64_t ticks = random_.below(40); ticks > 0; --ticks) {
+    clients_.send(fleet_.any_host(random_), {1 + random_.below(3)});
+    fleet_.run_for(50ms);
+  }
+}
+
+bool Incident::discard_replica() {
+  if (!may_lose_disk() || host().status(group_).log_last == LogId{}) return false;
+  faults_.heal();
+  if (!fleet_.run_until([this] { return host().local() != nullptr; }, kPatience) || !may_lose_disk()) return false;
+  stage_.strike(kind, victim_);
+  fleet_.site.ledger.expect_histories(group_);  // so that a voter may give its replica up
+  Expected<> done = fleet_.await([this](auto end) { host().call(host().cluster()->removals().remove({group_}), end); });
+  if (done && random_.below(2) == 0) {
+    host().crash();
+    host().start();
+    fleet_.run_until([this] { return host().local() != nullptr; }, kPatience);
+  }
+  if (done && host().local() != nullptr)
+    done = fleet_.await([this](auto end) { host().call(host().local()->create({group_}, {}), end); });
+  if (!done)
+    stage_.fail("iM5", fmt::format("host {} does not renew its replica: {}", victim_.value, done.error().reason));
+  return true;
+}
+
 bool Incident::lose_disk() {
   if (!may_lose_disk()) return false;
+  if (kind == Fault::deleted_folder) delete_folder();
   take_disk();
   fleet_.destroy_data([this] {
     HostDisk& disk = host().machine.disk;
-    if (kind != Kind::lost_log) return disk.restore({});
+    if (kind != Fault::lost_log) return disk.restore({});
     disk.lose_folder(kLogFolder);
     for (GroupId group{1}; group.value <= kGroups; ++group.value) disk.delete_state(group);
   });
-  host().forget_replicas(kind != Kind::lost_log);
-  const bool forgets = kind == Kind::wiped_founder || random_.below(3) == 0;
+  host().forget_replicas(kind != Fault::lost_log);
+  const bool forgets = kind == Fault::wiped_founders || random_.below(3) == 0;
   if (!forgets) host().setup.cluster_exists = true;
   faults_.start(victim_);
   return true;
@@ -305,7 +285,7 @@ bool Incident::swap_disk() {
   is_away_ = !is_away_;
   HostDisk& disk = host().machine.disk;
   fleet_.expect_histories_everywhere();
-  if (kind == Kind::unmounted_folder) {
+  if (kind == Fault::unmounted_folder) {
     disk.is_second_folder_mounted = !is_away_;
     // A mount hides what the host has written meanwhile.
     if (!is_away_) fleet_.destroy_data([&disk] { disk.lose_folder(kMountPoint); });
@@ -356,27 +336,39 @@ bool Incident::roll_back() {
 
 bool Incident::damage() {
   HostDisk& disk = host().machine.disk;
-  if (disk.disk.has_had_fault() || host().local() == nullptr) return false;  // a superblock may be missing
-  fleet_.stage.strike(name_of(kind), victim_);
+  // Such a log has its superblocks.
+  const auto is_sound = [&] { return !disk.disk.has_had_fault() && host().local() != nullptr; };
+  // An idle log records its end. It must then admit a loss there.
+  if (is_sound() && (kind == Fault::lost_tail || random_.below(2) == 0))
+    fleet_.run_until([this] { return host().is_marked(); }, 2s);
+  if (!is_sound()) return false;
+  stage_.strike(kind, victim_);
   recoveries_.on_disk_struck(victim_);
   for (const GroupId group : calls_.single_voters) fleet_.expect_histories(group);
   needs_recovery_ = needs_recovery_ || !calls_.single_voters.empty();
   fleet_.site.meetings.allow_leaving(victim_);
-  for (GroupWatch& watch : fleet_.site.groups) watch.on(victim_).watchers.on_damaged(victim_);
-  fleet_.destroy_data([&] {
-    for (std::uint64_t count = 1 + random_.below(3); count > 0; --count) {
-      const Corruption done = disk.damage();
-      fleet_.stage.trace(
-          fmt::format("damage of kind {}: {} at {}", static_cast<int>(done.kind), done.path, done.offset));
+  const bool is_marked = host().is_marked();
+  std::vector<Corruption> corruptions;
+  fleet_.destroy_data([&] { corruptions = disk.damage(kind, is_marked, fleet_.site.garbles); });
+  for (const Corruption& done : corruptions) {
+    stage_.trace(fmt::format("{}: {}", done.effect(), done.place()));
+    const std::string& path = done.path;
+    if (path.contains("/mark.")) ++stage_.marks["host_mark_damaged"];
+    if (path.contains("/roster.")) ++stage_.marks["host_roster_damaged"];
+    for (GroupId group; group.value <= kGroups; ++group.value) {
+      // The checks notice if the damage of a snapshot reaches another group.
+      if (path.contains("/snapshots/") && !path.contains(fmt::format("/snapshots/{}.", group.value))) continue;
+      ReplicaWatch& replica = fleet_.site.watch(group).on(victim_);
+      if (is_marked && group != GroupId{}) replica.watchers.on_sealed(victim_);
+      replica.watchers.on_damaged(victim_);
       // No superblock may have the last start of a node yet, which then takes itself for an old copy.
-      for (GroupWatch& watch : fleet_.site.groups) {
-        if (done.path.ends_with(".wal")) watch.on(victim_).on_start_forgotten();
-      }
-      // A log fails if the file that it writes is deleted.
-      if (done.kind == Corruption::Kind::removal && done.path.ends_with(".wal")) faults_.note_broken(victim_);
+      if (path.ends_with(".wal")) replica.on_start_forgotten();
     }
-  });
-  if (random_.below(2) == 0) host().crash();
+    // A log fails if the file that it writes is deleted.
+    if (done.kind == Corruption::Kind::removal && path.ends_with(".wal")) faults_.note_broken(victim_);
+  }
+  // Otherwise the scrub or the cleaner finds the damage while the log is open.
+  if (kind == Fault::lost_tail || random_.below(2) == 0) host().crash();
   return true;
 }
 
@@ -387,7 +379,7 @@ void Incident::lose_entries() {
     clients_.send(fleet_.any_host(random_), {1 + random_.below(kGroups)});
     fleet_.run_for(50ms);
   }
-  fleet_.stage.strike(name_of(kind), victim_);
+  stage_.strike(kind, victim_);
   FaultFileSystem& files = host().machine.disk.disk.files();
   SharedLogOptions options;
   options.files = &files;
@@ -408,7 +400,7 @@ void Incident::lose_entries() {
 
 /// If all hosts restart, the moved one may win elections before any other knows its address.
 void Incident::relocate() {
-  fleet_.stage.strike(name_of(kind), victim_);
+  stage_.strike(kind, victim_);
   host().crash();
   const std::string& address = fleet_.site.addresses[victim_].insert(0, "new-");
   for (Peer& member : host().setup.members) {
@@ -421,14 +413,14 @@ void Incident::relocate() {
 /// The run goes on with the copy. Its hosts list only the first members, and some of them start much later.
 bool Incident::start_copy() {
   if (host().status({}).commit == LogIndex{}) return false;
-  fleet_.stage.strike(name_of(kind), victim_);
+  stage_.strike(kind, victim_);
   is_copy_ = true;
   for (SimulatedHost& each : fleet_.hosts) each.crash();
   for (auto& [machine, address] : fleet_.site.addresses) address.insert(0, "copy-");
   for (SimulatedHost& each : fleet_.hosts) {
     for (Peer& member : each.setup.members) member.address = fleet_.site.addresses.at(member.id);
   }
-  fleet_.site.on_wrong_address = [&stage = fleet_.stage](NodeId from, const Peer& to) {
+  fleet_.site.on_wrong_address = [&stage = stage_](NodeId from, const Peer& to) {
     stage.fail("iM19", fmt::format("a copy of host {} calls the original of host {} at {}", from.value, to.id.value,
                                    to.address));
   };
@@ -454,11 +446,10 @@ void Incident::complete_copy() {
 bool Incident::restore_group() {
   if (!calls_.backups.contains(group_)) return true;
   SimulatedHost& caller = fleet_.any_host(random_);
+  stage_.strike(kind, caller.id());
   const std::uint64_t cause = random_.below(3);
   if (cause == 0) {
-    fleet_.site.ledger.expect_deletion(group_);
-    calls_.wanted.erase(group_);
-    calls_.deleted.insert(group_);
+    calls_.give_up(group_);
     calls_.ask(caller, placement::Delete{{group_}});
   }
   for (const SimulatedHost& each : fleet_.hosts) {
@@ -471,7 +462,7 @@ bool Incident::restore_group() {
 }
 
 bool Incident::begin_drill() {
-  fleet_.stage.strike(name_of(kind), victim_);
+  stage_.strike(kind, victim_);
   fleet_.expect_histories_everywhere();
   is_away_ = true;
   host().setup.members = {{victim_, fleet_.site.addresses.at(victim_)}};
@@ -479,9 +470,8 @@ bool Incident::begin_drill() {
   host().start();
   fleet_.run_until([this] { return host().is_member(); }, kPatience);
   foreign_groups_ = {group_};
-  const auto has_ended = std::make_shared<bool>();
-  calls_.restore(host(), group_, [has_ended](const Expected<>& done) { *has_ended = done.has_value(); });
-  if (!fleet_.run_until([&] { return *has_ended; }, kPatience)) fleet_.stage.fail("iM5", "a spare restores no backup");
+  if (!fleet_.await([this](auto done) { calls_.restore(host(), group_, done); }))
+    stage_.fail("iM5", "a spare restores no backup");
   fleet_.site.ledger.expect_other_cluster(host().placement());
   for (std::uint64_t count = random_.below(8); count > 0; --count) clients_.write(host(), group_);
   host().crash();
@@ -520,7 +510,7 @@ void Incident::rejoin() {
   calls_.spared.erase(victim_);
   if (!std::exchange(is_away_, false)) return;
   note_own_placement();
-  fleet_.stage.strike(name_of(kind), victim_);
+  stage_.strike(kind, victim_);
   host().crash();
   host().setup.members = fleet_.members_for(victim_);
   host().setup.cluster_exists = random_.below(2) == 0;

@@ -2,58 +2,24 @@
 // three survives the loss of only one disk. It takes a first step, and later a second one.
 #pragma once
 
+#include "placed/actor.hpp"
 #include "placed/faults/neighbours.hpp"
-#include "placed/operator/operator.hpp"
-#include "placed/operator/recoveries.hpp"
-#include "placed/routed_clients.hpp"
 
-#include <cstdint>
 #include <optional>
 #include <set>
-#include <string_view>
 #include <vector>
 
 namespace libraft::testkit::placed {
 
-class Incident {
+class Incident : private Actor {
  public:
-  enum class Kind : std::uint8_t {
-    none,
-    restore,   ///< a group is deleted or loses its only disk, and comes back from a backup
-    upgrade,   ///< from the previous release
-    disaster,  ///< two hosts are lost
-    new_address,
-    wiped_founder,     ///< at the very beginning
-    lost_disk,         ///< the operator may forget `cluster_exists`
-    lost_log,          ///< the placement group stays
-    swapped_disk,      ///< an empty disk takes its place for a while
-    unmounted_folder,  ///< one of two
-    old_image,
-    second_founding,  ///< a host loses its disk, and founds a cluster of its own
-    unwiped_spare,    ///< a host tests a backup, and then joins
-    lost_entries,
-    damage,
-    copy,  ///< the volumes of all hosts start on other machines
-    // See Neighbours.
-    wrong_address,
-    unwiped_machine,
-    second_bootstrap,
-    import,
-  };
-  static constexpr std::uint64_t kKinds = 20;
-
-  struct Actors {
-    Fleet& fleet;
-    PassingFaults& faults;
-    Operator& calls;
-    Recoveries& recoveries;
-    RoutedClients& clients;
-  };
-
-  Incident(Kind of_kind, const Actors& actors);
+  /// `of_kind` may be Fault::none.
+  Incident(Fault of_kind, const Actors& actors);
 
   /// Call it before the first host starts.
-  void set_up();
+  void set_up() {
+    if (kind == Fault::unwiped_machine) neighbours_.run_earlier_cluster();
+  }
   /// An old image is then taken just after a recovery on its host.
   void follow_recovery() { follows_recovery_ = true; }
   /// Each returns false if it must not happen now.
@@ -72,7 +38,7 @@ class Incident {
   /// Returns the groups that the victim has had in a cluster of its own.
   [[nodiscard]] const std::vector<GroupId>& foreign_groups() const { return foreign_groups_; }
 
-  const Kind kind;
+  const Fault kind;
 
  private:
   [[nodiscard]] SimulatedHost& host() { return fleet_.host(victim_); }
@@ -80,6 +46,8 @@ class Incident {
   /// Crashes the victim, and tells the checks that its replicas are gone.
   void take_disk();
   [[nodiscard]] bool lose_disk();
+  void delete_folder();
+  [[nodiscard]] bool discard_replica();
   [[nodiscard]] bool swap_disk();
   /// Makes the host of a group with one voter the victim.
   [[nodiscard]] bool choose_only_voter();
@@ -100,13 +68,7 @@ class Incident {
   [[nodiscard]] bool damage();
   void lose_entries();
 
-  Fleet& fleet_;
-  PassingFaults& faults_;
-  Operator& calls_;
-  Recoveries& recoveries_;
-  RoutedClients& clients_;
-  Neighbours neighbours_{fleet_, faults_, calls_, clients_};
-  RandomStream random_;
+  Neighbours neighbours_{actors_};
   NodeId victim_;
   GroupId group_{1};  // of a backup, or with one voter
   std::optional<HostImage> image_;
@@ -119,8 +81,7 @@ class Incident {
   bool needs_recovery_ = false;
 };
 
-[[nodiscard]] std::string_view name_of(Incident::Kind kind);
 /// Returns the ids of the second cluster that this kind needs.
-[[nodiscard]] std::vector<NodeId> neighbours_for(Incident::Kind kind);
+[[nodiscard]] std::vector<NodeId> neighbours_for(Fault kind);
 
 }  // namespace libraft::testkit::placed

@@ -1,4 +1,5 @@
-#include "placed/faults/lost_hosts.hpp"
+// See lose_two_hosts().
+#include "placed/actor.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -13,7 +14,7 @@ namespace {
 using namespace std::chrono_literals;
 
 /// An operator who needs room discards what the host lists.
-void run_out_of_space(const Incident::Actors& actors, SimulatedHost& host, RandomStream& random) {
+void run_out_of_space(const Actors& actors, SimulatedHost& host, RandomStream& random) {
   Fleet& fleet = actors.fleet;
   fleet.stage.strike("disk.no_space", host.id());
   host.machine.disk.disk.fill(random.below(32u << 10));
@@ -26,7 +27,7 @@ void run_out_of_space(const Incident::Actors& actors, SimulatedHost& host, Rando
 }
 
 /// Returns true if it has succeeded.
-bool recover_lost(const Incident::Actors& actors, SimulatedHost& host, RandomStream& random) {
+bool recover_lost(const Actors& actors, SimulatedHost& host, RandomStream& random) {
   const auto result = std::make_shared<std::optional<bool>>();
   const auto first = std::make_shared<GroupRecovery>();
   Recoveries::Call call;
@@ -49,7 +50,7 @@ bool recover_lost(const Incident::Actors& actors, SimulatedHost& host, RandomStr
   return result->value_or(false);
 }
 
-void replace_lost(const Incident::Actors& actors, SimulatedHost& caller, const std::set<NodeId>& lost) {
+void replace_lost(const Actors& actors, SimulatedHost& caller, const std::set<NodeId>& lost) {
   Fleet& fleet = actors.fleet;
   Operator& calls = actors.calls;
   for (const NodeId id : lost) {
@@ -70,7 +71,7 @@ void replace_lost(const Incident::Actors& actors, SimulatedHost& caller, const s
 
 }  // namespace
 
-void lose_two_hosts(const Incident::Actors& actors, RandomStream& random) {
+void lose_two_hosts(const Actors& actors, RandomStream& random) {
   Fleet& fleet = actors.fleet;
   actors.faults.heal();
   for (int i = 0; i < 3; ++i) actors.calls.change_something();
@@ -86,7 +87,7 @@ void lose_two_hosts(const Incident::Actors& actors, RandomStream& random) {
     }
   }
   for (const NodeId id : lost) {
-    fleet.stage.strike(name_of(Incident::Kind::disaster), id);
+    fleet.stage.strike(Fault::recover, id);
     actors.faults.hold_down(id, lasts);
   }
   fleet.run_for(3s);

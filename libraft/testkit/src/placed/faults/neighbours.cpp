@@ -1,10 +1,7 @@
 #include "placed/faults/neighbours.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <chrono>
-#include <memory>
 #include <utility>
 
 namespace libraft::testkit::placed {
@@ -34,11 +31,10 @@ void Neighbours::start(SimulatedHost& host, const std::vector<Peer>& members) {
 void Neighbours::found(std::size_t count, const std::vector<Peer>& members) {
   for (std::size_t i = 0; i < count; ++i) start(fleet_.neighbours.at(i), members);
   SimulatedHost& first = fleet_.neighbours.front();
-  const auto has_ended = std::make_shared<bool>();
   if (first.cluster() == nullptr) return;
-  first.cluster()->placer().run(placement::Create{{kGroupOfNeighbours}, count}, kPatience,
-                                [has_ended](const Expected<>& /*done*/) { *has_ended = true; });
-  fleet_.run_until([&] { return *has_ended; }, kPatience);
+  static_cast<void>(fleet_.await([&](auto done) {
+    first.cluster()->placer().run(placement::Create{{kGroupOfNeighbours}, count}, kPatience, done);
+  }));
   fleet_.site.ledger.expect_other_cluster(first.placement());
   clients_.write(first, kGroupOfNeighbours);
   fleet_.run_for(1s);
@@ -64,7 +60,7 @@ void Neighbours::add_host_of_trial() {
   found(members.size(), members);
   SimulatedHost& caller = fleet_.any_host(random_);
   misadded_ = members.back().id;
-  fleet_.stage.strike("operator.wrong_address", caller.id());
+  stage_.strike("operator.wrong_address", caller.id());
   if (random_.below(4) != 0) cut_off(fleet_.neighbours.back().id(), true);
   if (caller.cluster() != nullptr) caller.call(caller.cluster()->add(members.back(), 3s), [](const Expected<>&) {});
   fleet_.run_for(1s);
@@ -85,7 +81,7 @@ bool Neighbours::start_unwiped_machine() {
   if (std::none_of(fleet_.hosts.begin(), fleet_.hosts.end(), has_begun)) return false;
   SimulatedHost& machine = fleet_.neighbours.at(random_.below(kNeighbours));
   displaced_ = machine.setup.id;
-  fleet_.stage.strike("operator.unwiped_machine", displaced_);
+  stage_.strike("operator.unwiped_machine", displaced_);
   faults_.hold_down(displaced_, 1h);
   fleet_.run_for(100ms);
   fleet_.site.addresses[machine.id()] = fleet_.site.addresses.at(displaced_);
@@ -98,7 +94,7 @@ bool Neighbours::bootstrap_beside_cluster() {
   SimulatedHost& real = fleet_.host(fleet_.neighbours.back().setup.id);
   const auto has_placement = [&real] { return real.is_member() && real.status({}).commit != LogIndex{}; };
   if (!fleet_.run_until(has_placement, 1s) || calls_.removed.contains(real.id())) return false;
-  fleet_.stage.strike("operator.second_bootstrap", real.id());
+  stage_.strike("operator.second_bootstrap", real.id());
   std::vector<Peer> members = own_members();
   members.back().address = fleet_.site.addresses.at(real.id());
   cut_off(real.id(), true);
@@ -111,11 +107,10 @@ bool Neighbours::bootstrap_beside_cluster() {
 void Neighbours::bootstrap_beside_import(GroupId group) {
   const std::vector<Peer> members = own_members();
   SimulatedHost& survivor = fleet_.neighbours.back();
-  fleet_.stage.strike("operator.import", survivor.id());
+  stage_.strike("operator.import", survivor.id());
   for (SimulatedHost& each : fleet_.neighbours) start(each, members);
-  const auto has_ended = std::make_shared<bool>();
-  calls_.restore(survivor, group, [has_ended](const Expected<>& /*done*/) { *has_ended = true; });
-  fleet_.run_until([&] { return *has_ended && survivor.status({}).commit != LogIndex{}; }, kPatience);
+  static_cast<void>(fleet_.await([&](auto done) { calls_.restore(survivor, group, done); }));
+  fleet_.run_until([&] { return survivor.status({}).commit != LogIndex{}; }, kPatience);
   fleet_.site.ledger.expect_other_cluster(survivor.placement());
   clients_.write(survivor, group);
   fleet_.run_for(1s);
@@ -143,7 +138,7 @@ void Neighbours::expect_no_bootstrap() {
   const auto leads = [](const SimulatedHost& each) { return each.status({}).role == Role::leader; };
   const auto empty = fleet_.neighbours.begin();
   if (fleet_.run_until([&] { return std::any_of(empty, empty + 2, leads); }, kMeetingTime))
-    fleet_.stage.fail("iM16", "two empty hosts have bootstrapped without their third first host");
+    stage_.fail("iM16", "two empty hosts have bootstrapped without their third first host");
 }
 
 void Neighbours::end() {

@@ -4,22 +4,16 @@
 //   iM16  empty hosts bootstrap no placement without a first host that has data
 #pragma once
 
-#include "placed/operator/operator.hpp"
-#include "placed/routed_clients.hpp"
+#include "placed/actor.hpp"
 
 #include <cstddef>
 #include <vector>
 
 namespace libraft::testkit::placed {
 
-class Neighbours {
+class Neighbours : private Actor {
  public:
-  Neighbours(Fleet& fleet, PassingFaults& faults, Operator& calls, RoutedClients& clients)
-      : fleet_(fleet),
-        faults_(faults),
-        calls_(calls),
-        clients_(clients),
-        random_(fleet.stage.stream(Draws::neighbours)) {}
+  explicit Neighbours(const Actors& actors) : Actor(actors, Draws::neighbours) {}
 
   /// They run a trial cluster. The operator adds its last host to the real one, perhaps while the link is down.
   void add_host_of_trial();
@@ -47,11 +41,6 @@ class Neighbours {
   void switch_off();
   [[nodiscard]] std::vector<Peer> own_members() const;
 
-  Fleet& fleet_;
-  PassingFaults& faults_;
-  Operator& calls_;
-  RoutedClients& clients_;
-  RandomStream random_;
   NodeId misadded_;
   NodeId displaced_;
 };

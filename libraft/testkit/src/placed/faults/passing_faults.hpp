@@ -8,8 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <set>
-#include <string>
-#include <vector>
+#include <utility>
 
 namespace libraft::testkit::placed {
 
@@ -17,8 +16,6 @@ class LIBRAFT_EXPORT PassingFaults {
  public:
   explicit PassingFaults(Fleet& fleet) : fleet_(fleet), random_(fleet.stage.stream(Draws::nemesis)) {}
 
-  /// Returns the names of all kinds.
-  [[nodiscard]] static std::vector<std::string> kinds();
   /// Draws the faults of the links and the clocks that last until heal().
   void draw_background();
   void start(NodeId id);
@@ -27,6 +24,8 @@ class LIBRAFT_EXPORT PassingFaults {
   void inject();
   /// Its kind and its victim do not depend on the faults before it, so that a run can leave those out.
   void inject(std::uint64_t event);
+  /// Takes the next steps of crash loops and of restarts of groups. Call it regularly.
+  void tend();
   void end_some();
   /// Ends all faults, and starts all hosts that are not held down.
   void heal();
@@ -50,15 +49,24 @@ class LIBRAFT_EXPORT PassingFaults {
 
  private:
   [[nodiscard]] Software draw_software(NodeId id);
-  void disturb_machine(SimulatedHost& host, std::uint64_t kind);
-  void disturb_links(NodeId id, std::uint64_t kind);
+  // Each ignores the faults of the others.
+  void disturb_links(NodeId id, Fault fault);
+  void disturb_process(SimulatedHost& host, Fault fault, Duration lasts);
+  void disturb_disks(SimulatedHost& host, Fault fault, Duration lasts);
+  /// Ends the faults of a machine that end without a restart.
+  static void relieve(SimulatedHost& host);
 
   Fleet& fleet_;
+  Stage& stage_ = fleet_.stage;
   RandomStream random_;
   std::set<NodeId> founded_old_;
   std::map<NodeId, Software> software_;  // of the last start
   bool is_held_ = false;                 // the operator has not ended the hold of the upgrade
   std::set<NodeId> broken_;
+  LinkFaults background_;
+  bool cuts_starts_ = false;                      // the power may fail while a host opens its logs
+  std::map<NodeId, std::uint64_t> crashes_left_;  // of crash loops
+  std::set<std::pair<NodeId, GroupId>> stopped_;
   std::map<NodeId, TimePoint> down_until_;
   TimePoint split_until_;
 };

@@ -2,7 +2,6 @@
 
 #include "routing/host_rpc.hpp"
 
-#include <utility>
 #include <vector>
 
 namespace libraft::testkit::placed {
@@ -25,10 +24,14 @@ void AddressedTransport::set_peers(std::span<const Peer> peers) {
   std::vector<Peer> unchanged;
   for (const Peer& peer : peers) {
     known_[peer.id] = peer.address;
-    for (const auto& [machine, address] : directory_.addresses) {
-      if (directory_.id_of(machine) != peer.id || peer.id == directory_.id_of(machine_)) continue;
+    if (peer.id == directory_.id_of(machine_)) continue;
+    const auto add = [&](NodeId machine) {
       all.push_back({machine, peer.address});
       if (before.contains(peer.id) && before.at(peer.id) == peer.address) unchanged.push_back(all.back());
+    };
+    if (directory_.addresses.contains(peer.id) && !directory_.is_beside(peer.id)) add(peer.id);
+    for (const auto& [machine, id] : directory_.neighbours) {
+      if (id == peer.id) add(machine);
     }
   }
   endpoint_->set_peers(unchanged);  // so that it reports on the others anew
@@ -38,7 +41,7 @@ void AddressedTransport::set_peers(std::span<const Peer> peers) {
 void AddressedTransport::send(std::span<Message> messages) {
   for (Message& message : messages) {
     Routing& route = message.route;
-    if (is_request(message.body) || (route.exchange == 0 && is_neighbour(machine_))) {
+    if (is_request(message.body) || (route.exchange == 0 && directory_.is_beside(machine_))) {
       const NodeId host = std::exchange(route.to, machine_of(route.to));
       if (route.to == NodeId{} && known_.contains(host) && directory_.on_wrong_address)
         directory_.on_wrong_address(machine_, {host, known_.at(host)});
@@ -58,7 +61,7 @@ void AddressedTransport::send(std::span<Message> messages) {
 void AddressedTransport::receive(std::span<Message> messages) {
   for (Message& message : messages) {
     Routing& route = message.route;
-    if (is_request(message.body) && (is_neighbour(route.from) || is_neighbour(machine_)))
+    if (is_request(message.body) && (directory_.is_beside(route.from) || directory_.is_beside(machine_)))
       route.exchange = route.from.value;
     route.from = directory_.id_of(route.from);
     route.to = directory_.id_of(route.to);

@@ -3,8 +3,6 @@
 // The network numbers machines. That number is the id of the host, except for the machines of a second cluster.
 #pragma once
 
-#include "placed/stage.hpp"
-
 #include <libraft/transport.hpp>
 
 #include <functional>
@@ -17,7 +15,8 @@
 namespace libraft::testkit::placed {
 
 struct Directory {
-  [[nodiscard]] NodeId id_of(NodeId machine) const { return is_neighbour(machine) ? neighbours.at(machine) : machine; }
+  [[nodiscard]] bool is_beside(NodeId machine) const { return neighbours.contains(machine); }
+  [[nodiscard]] NodeId id_of(NodeId machine) const { return is_beside(machine) ? neighbours.at(machine) : machine; }
   /// Returns the machine of a host with this id at this address, or zero. A neighbour hides the host of the cluster.
   [[nodiscard]] NodeId find(NodeId id, const std::string& address) const;
 

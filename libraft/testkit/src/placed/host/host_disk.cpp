@@ -1,7 +1,5 @@
 #include "placed/host/host_disk.hpp"
-
-#include <algorithm>
-#include <vector>
+#include "run/faults/strikes.hpp"
 
 namespace libraft::testkit::placed {
 namespace {
@@ -58,23 +56,24 @@ std::shared_ptr<FileSystem> HostDisk::mount() {
 void HostDisk::delete_state(GroupId group) {
   const auto found = states_.find(group);
   if (found == states_.end()) return;
-  found->second.files.erase_all();
+  found->second.disk.files().erase_all();
   found->second.states.clear();
 }
 
 void HostDisk::power_off() {
   disk.files().power_off();
-  for (auto& [group, state] : states_) state.files.power_off();
+  for (auto& [group, state] : states_) state.disk.files().power_off();
 }
 
 void HostDisk::power_on(Unsynced unsynced) {
   static_cast<void>(disk.crash(unsynced));
-  for (auto& [group, state] : states_) state.files.crash(unsynced == Unsynced::kept ? 1 : random_.draw());
+  for (auto& [group, state] : states_) state.disk.files().crash(unsynced == Unsynced::kept ? 1 : random_.draw());
 }
 
 HostImage HostDisk::image() const {
   HostImage image{disk.files().image()};
-  for (const auto& [group, state] : states_) image.states.emplace(group, std::pair(state.files.image(), state.states));
+  for (const auto& [group, state] : states_)
+    image.states.emplace(group, std::pair(state.disk.files().image(), state.states));
   return image;
 }
 
@@ -82,8 +81,8 @@ void HostDisk::restore(const HostImage& image) {
   disk.files().restore(image.files);
   states_.clear();
   for (const auto& [group, state] : image.states) {
-    states_[group].files.restore(state.first);
-    states_[group].states = state.second;
+    state_of(group).disk.files().restore(state.first);
+    state_of(group).states = state.second;
   }
 }
 
@@ -95,21 +94,42 @@ void HostDisk::lose_folder(std::string_view folder) {
   }
 }
 
-Corruption HostDisk::damage() {
+std::vector<std::string> HostDisk::files_with(std::string_view part) const {
   std::vector<std::string> paths = disk.files().paths();
-  std::erase_if(paths, [](const std::string& path) {
-    const bool is_of_log = path.ends_with(".wal") || path.ends_with(".snapshot") || path.ends_with("/log/mark.1");
-    return !is_of_log || path.find("/set_aside/") != std::string::npos;
-  });
-  if (paths.empty()) return {};
-  Corruption corruption{static_cast<Corruption::Kind>(random_.below(4)), paths[random_.below(paths.size())]};
-  const std::string contents = disk.files().contents(corruption.path).value_or("");
-  corruption.offset = random_.below(contents.find_last_not_of('\0') + 1);
-  const auto flipped = static_cast<char>(contents[corruption.offset] ^ (1 << random_.below(7)));
-  corruption.bytes = random_.below(2) == 0 ? std::string(1, flipped) : std::string(512, '\0');
-  corruption.bytes.resize(std::min<std::size_t>(corruption.bytes.size(), contents.size() - corruption.offset));
-  corruption.apply_to(disk.files());
-  return corruption;
+  std::erase_if(paths,
+                [part](const std::string& path) { return !path.contains(part) || path.contains("/set_aside/"); });
+  return paths;
+}
+
+std::vector<Corruption> HostDisk::damage(Fault kind, bool is_marked, bool may_be_garbled) {
+  was_damaged = true;
+  std::vector<Corruption> done;
+  for (std::uint64_t count = is_marked ? 1 : random_.between(1, 3); count > 0; --count) {
+    std::vector<std::string> paths = files_with(kind == Fault::rot && random_.below(3) == 0 ? "/" : "/log/");
+    std::erase_if(paths, [&](const std::string& path) {
+      if (path.ends_with(".snapshot")) return kind != Fault::rot && kind != Fault::snapshot_rot;
+      if (path.ends_with(".wal")) return kind == Fault::snapshot_rot;
+      // One copy of each stays intact. Only a marked log is known to have both.
+      if (path.ends_with("/log/mark.1")) return kind != Fault::rot || (may_be_garbled && !is_marked);
+      return kind != Fault::rot || !is_marked || !path.contains("/log/roster.");
+    });
+    std::vector<Corruption> drawn = draw_rot(disk.files(), paths, kind != Fault::flip, random_);
+    if (kind == Fault::lost_tail && !paths.empty()) {
+      const std::string contents = disk.files().contents(paths.back()).value_or("");
+      const std::uint64_t from = random_.below(contents.find_last_not_of('\0') + 2);
+      drawn = {random_.below(4) == 0 ? Corruption{Corruption::Kind::removal, paths.back()}
+                                     : zeros_at(paths.back(), contents, from, contents.size())};
+    }
+    for (const Corruption& each : drawn) may_need_salvage |= each.apply_to(disk.files()) && each.path.ends_with(".wal");
+    done.append_range(drawn);
+  }
+  return done;
+}
+
+bool HostDisk::garble() {
+  const std::optional<Corruption> garbled = draw_garbling(disk, true, random_);
+  return garbled && (garbled->path.contains("/log/") || garbled->path.ends_with(".wal")) &&
+         garbled->apply_to(disk.files());
 }
 
 }  // namespace libraft::testkit::placed

@@ -35,13 +35,15 @@ struct Site : Directory {
   std::set<NodeId> listening;  ///< the machines that have a process
   std::optional<SimulatedEndpoints> endpoints;
   std::uint32_t duplication_ppm = 0;
+  bool garbles = false;  ///< a power failure garbles a sector that is being written
+  NodeId last_run;       ///< the machine of the last job
 };
 
 class Machine final : private SimulatedRuntime::Host {
  public:
   /// A runtime of the machine. Events refer to it, so it is used again instead of destroyed.
   struct Lanes final : SimulatedRuntime::Host {
-    explicit Lanes(Machine& of) : machine(of), runtime(of.runtime, *this, of.draw(), kWorkDelayMax) {}
+    explicit Lanes(Machine& of) : machine(of), runtime(of.runtime, *this, of.draw(), of.work_delay_max()) {}
     ~Lanes() = default;
     Lanes(const Lanes&) = delete;
     Lanes& operator=(const Lanes&) = delete;
@@ -68,7 +70,7 @@ class Machine final : private SimulatedRuntime::Host {
       : site(at),
         id(host),
         random(at.stage.stream(Draws::machine, host.value)),
-        runtime(at.stage.heap, *this, host, draw(), kWorkDelayMax),
+        runtime(at.stage.heap, *this, host, draw(), work_delay_max()),
         disk(at.stage.seed, host) {}
   ~Machine() = default;
   Machine(const Machine&) = delete;
@@ -99,10 +101,17 @@ class Machine final : private SimulatedRuntime::Host {
   bool may_be_wiped = false;                     ///< the host has told the operator so
   TimePoint new_replicas_hang_until;             ///< as if their snapshots were large
   Duration restore_time{};                       ///< of each snapshot that a leader sends
-  bool fails_restores = false;                   ///< of those snapshots
+  std::uint64_t restore_failures = 0;            ///< so many of those restores fail
+  Duration callback_time{};                      ///< of each callback of HostSetup
+  std::uint64_t callback_failures = 0;           ///< so many of them throw, while the host serves
+  /// The power fails that many file calls after the first write of the next turn that cleans a log or serves several
+  /// groups, because other writes rarely span two sectors. Zero: never.
+  std::uint64_t calls_until_power_cut = 0;
 
  private:
-  static constexpr Duration kWorkDelayMax = std::chrono::milliseconds(2);
+  [[nodiscard]] Duration work_delay_max() const {
+    return std::chrono::microseconds(site.stage.is_checked ? 2000 : 500);
+  }
 
   void on_protocol_ran(NodeId /*host*/) override {}
   void on_lane_ran(NodeId /*host*/) override {}

@@ -2,10 +2,13 @@
 
 #include "base/exception_text.hpp"
 #include "routing/replicas.hpp"
+#include "run/cluster.hpp"
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
+#include <stdexcept>
 #include <string>
 
 namespace libraft::testkit::placed {
@@ -45,7 +48,7 @@ SimulatedHost::Life::Life(SimulatedHost& host)
                  host.notice_if_gone(group);
                  host.life_->stopped.erase(group);
                },
-               [&host](GroupId group) { host.stored_.insert(group); },
+               [&host](GroupId group, Incarnation disk) { host.stored_[group] = disk; },
                [&host](GroupId group) { host.life_->stopped.insert(group); }}),
       local(host.setup, process),
       cluster(std::make_unique<hosting::HostCluster>(local)) {}
@@ -56,11 +59,16 @@ SimulatedHost::SimulatedHost(Site& site, NodeId host) : machine(site, host), sta
   setup.id = site.id_of(host);
   setup.folder = kFirstFolder;
   setup.logger = std::make_shared<HostLog>(machine);
+  if (!stage_.is_checked) return;
   setup.make_state_machine = [this](GroupId group) { return make_machine(group); };
-  setup.delete_state = [this](GroupId group) { machine.disk.delete_state(group); };
+  setup.delete_state = [this](GroupId group) {
+    enter_callback();
+    machine.disk.delete_state(group);
+  };
   setup.adjust = [this](NodeOptions& options) {
+    enter_callback();
     shorten_times(options);
-    options.sleep_interval = 3s;
+    options.sleep_interval = stage_.sleep_interval;
     options.state_machine_version = stage_.service.state_machine_version;
     options.hold_versions = software_ == Software::held;
     options.stamps_commands = stage_.stamps_commands;
@@ -71,6 +79,7 @@ SimulatedHost::SimulatedHost(Site& site, NodeId host) : machine(site, host), sta
   setup.budget.elections_max = places();
   setup.budget.transfers_max = places();
   setup.budget.restores_max = places();
+  if (machine.random.below(4) == 0) setup.budget.request_bytes = std::size_t{16u << 10} << machine.random.below(8);
 }
 
 SimulatedHost::~SimulatedHost() = default;
@@ -106,8 +115,45 @@ void SimulatedHost::on_thrown() {
   stage_.fail("iM5", fmt::format("a call of host {} throws: {}", id().value, base::exception_text()));
 }
 
+void SimulatedHost::enter_callback() {
+  for (Machine::Lanes& lanes : machine.lanes) {
+    if (machine.callback_time == Duration() || !lanes.runtime.is_inside()) continue;
+    lanes.runtime.block_until(stage_.now() + machine.callback_time);
+    ++stage_.marks["host_callback_blocked"];
+  }
+  if (!is_serving_ || machine.callback_failures == 0) return;
+  --machine.callback_failures;
+  ++stage_.marks["host_callback_failed"];
+  throw std::runtime_error("the simulator lets this callback fail");
+}
+
+bool SimulatedHost::is_marked() const {
+  return local() != nullptr &&
+         std::ranges::all_of(life_->process.logs(), [](const auto& log) { return log->is_marked(); });
+}
+
+/// A repair, or another removal, would soon hide either.
+void SimulatedHost::judge_opened_logs() {
+  for (const auto& log : life_->process.logs()) {
+    if (!log->is_usable()) continue;
+    life_->has_open_logs = true;
+    if (log->was_salvaged()) ++stage_.marks["host_salvage_at_open"];
+    if (log->was_salvaged() && !machine.disk.may_need_salvage)
+      stage_.fail("iG3",
+                  fmt::format("host {} salvages a log with sound segments: {}", id().value, log->error_detail()));
+    if (machine.disk.was_damaged) continue;
+    for (const auto& [group, disk] : removed_) {
+      GroupWatch& watch = machine.site.watch(group);
+      if (watch.has_one_history() && log->identity_of(group).value_or(Identity()).incarnation == disk)
+        watch.fail("iG1", id(), "the log has a replica again that it had removed");
+    }
+  }
+}
+
 void SimulatedHost::after_job() {
+  machine.site.last_run = id();
   life_->process.poll();
+  if (!life_->has_open_logs) judge_opened_logs();
   if (is_serving_) std::erase_if(life_->stopped, [this](GroupId group) { return notice_if_gone(group); });
   const bool is_stopped = cluster() != nullptr && cluster()->placer().is_stopped();
   if (std::exchange(life_->has_stopped_serving, is_stopped) != is_stopped && is_stopped)
@@ -142,7 +188,14 @@ void SimulatedHost::crash(Unsynced unsynced) {
   stage_.trace(fmt::format("host {} {}", id().value, has_ended_ ? "has ended" : "crashes"));
   ++stage_.crashes;
   machine.site.listening.erase(id());
-  machine.recoveries_until_power_cut = 0;
+  machine.recoveries_until_power_cut = machine.calls_until_power_cut = 0;
+  const SimulatedDisk& disk = machine.disk.disk;
+  if (disk.has_lost_power() && !life_->has_open_logs) ++stage_.marks["host_opening_interrupted"];
+  machine.disk.may_need_salvage |= machine.disk.was_damaged && disk.has_lost_power();
+  if (budget() != nullptr) budget()->count(stage_.marks);
+  // After other faults, the sector may be the last copy of something.
+  const bool garbles = machine.site.garbles && (!has_ended_ || disk.has_lost_power()) && !disk.has_had_fault() &&
+                       !machine.disk.was_damaged;
   machine.disk.power_off();
   for (Machine::Lanes& lanes : machine.lanes) lanes.runtime.end_life();
   life_->process.hold_logs();
@@ -153,17 +206,24 @@ void SimulatedHost::crash(Unsynced unsynced) {
   for (Machine::Lanes& lanes : machine.lanes) lanes.release();
   machine.runtime.end_life();
   machine.disk.power_on(unsynced);
+  if (!garbles || is_neighbour(id()) || !machine.disk.garble()) return;
+  stage_.strike(Fault::garbled_sector, id());
+  for (GroupWatch& watch : machine.site.groups) {
+    if (watch.has_one_history()) watch.on(id()).watchers.on_garbled(id());
+  }
 }
 
 // Replicas.
 
 std::unique_ptr<StateMachine> SimulatedHost::make_machine(GroupId group) {
+  enter_callback();
   const Service& service = stage_.service;
   StateDisk* const disk = service.durable_machine ? &machine.disk.state_of(group) : nullptr;
-  return std::make_unique<RecordedMachine>(disk != nullptr ? service.durable_machine(disk->files) : service.machine(),
-                                           disk, [this, group](StateId before, std::uint64_t write, LogId at) {
-                                             return machine.site.ledger.advance(before, write, at, origin_of(group));
-                                           });
+  return std::make_unique<RecordedMachine>(
+      disk != nullptr ? open_durable_machine(service, disk->disk) : service.machine(), disk,
+      [this, group](StateId before, std::uint64_t write, LogId at) {
+        return machine.site.ledger.advance(before, write, at, origin_of(group));
+      });
 }
 
 Origin SimulatedHost::origin_of(GroupId group) const {
@@ -177,7 +237,11 @@ Origin SimulatedHost::origin_of(GroupId group) const {
 
 bool SimulatedHost::notice_if_gone(GroupId group) {
   if (!life_->local.store.replicas_of(group).empty()) return false;
-  if (stored_.erase(group) == 0 || is_neighbour(id())) return true;
+  const auto gone = stored_.extract(group);
+  if (gone.empty() || is_neighbour(id())) return true;
+  const SimulatedDisk& disk = machine.disk.disk;
+  if (life_->stopped.contains(group) && !disk.has_had_fault() && !disk.may_refuse_writes())
+    removed_[group] = gone.mapped();
   if (life_->stopped.contains(group)) machine.site.ledger.on_replica_gone(group, id());
   machine.site.watch(group).on(id()).watchers.on_disk_lost(id());
   return true;

@@ -1,4 +1,7 @@
 // SimulatedHost: runs the host that ships, with its LocalGroups and its HostCluster, on a simulated machine.
+//
+//   iG1  a log has no data of a replica that was removed from it
+//   iG3  a log is salvaged only after damage to a segment
 #pragma once
 
 #include "host/cluster/host_cluster.hpp"
@@ -10,6 +13,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -63,6 +67,17 @@ class LIBRAFT_EXPORT SimulatedHost {
   /// Returns the founder of its placement group, or zero.
   [[nodiscard]] Incarnation placement() const { return founder_of({}); }
 
+  /// Returns null while it is down.
+  [[nodiscard]] SimulatedProcess* process() const { return life_ ? &life_->process : nullptr; }
+  /// Returns null until a replica of the user has started.
+  [[nodiscard]] SimulatedBudget* budget() const {
+    return life_ && life_->process.budget ? &*life_->process.budget : nullptr;
+  }
+  /// Returns whether it serves, and all its logs have recorded their ends.
+  [[nodiscard]] bool is_marked() const;
+  /// Does nothing if there is no node.
+  void visit(GroupId group, const std::function<void(node::Node&)>& use) const;
+
   /// Tells the checks that the disk has been replaced.
   void forget_replicas(bool with_placement);
   /// The operator tells the host to leave its placement.
@@ -83,11 +98,11 @@ class LIBRAFT_EXPORT SimulatedHost {
     std::size_t calls = 0;
     TimePoint operator_at;  ///< see accept_losses()
     bool has_stopped_serving = false;
+    bool has_open_logs = false;
     std::set<GroupId> stopped;                     ///< groups whose data may be taken away next
     std::optional<Incarnation> placement_at_stop;  ///< the other groups outlast the placement group
   };
 
-  void visit(GroupId group, const std::function<void(node::Node&)>& use) const;
   [[nodiscard]] Incarnation founder_of(GroupId group) const;
   [[nodiscard]] Origin origin_of(GroupId group) const;
   [[nodiscard]] std::unique_ptr<StateMachine> make_machine(GroupId group);
@@ -96,6 +111,9 @@ class LIBRAFT_EXPORT SimulatedHost {
   /// Now and then, the operator gives up the voters for which a group waits after a torn write.
   void accept_losses();
   void after_job();
+  void judge_opened_logs();
+  /// Lets the callback of HostSetup that runs now take its time, or fail.
+  void enter_callback();
   /// Tells the checks if a replica has been deleted or set aside. Returns true if its place is free.
   bool notice_if_gone(GroupId group);
 
@@ -103,7 +121,8 @@ class LIBRAFT_EXPORT SimulatedHost {
   std::unique_ptr<Life> life_;
   Software software_ = Software::newest;
   std::uint64_t lives_ = 0;
-  std::set<GroupId> stored_;  // whose replicas have had a core, and were not found gone since
+  std::map<GroupId, Incarnation> removed_;  // the last replicas that the logs have surely removed
+  std::map<GroupId, Incarnation> stored_;   // whose replicas have had a core, and were not found gone since
   bool is_serving_ = false;
   bool has_ended_ = false;
 };

@@ -28,8 +28,8 @@ class SimulatedProcess final : public hosting::Process, private Job {
  public:
   struct Hooks {
     std::function<void(GroupId)> before_node;  ///< the replica in the place of that group is about to get a node
-    std::function<void(GroupId)> on_stored;    ///< that node has data
-    std::function<void(GroupId)> on_stopped;   ///< the host has let go of the node of a group of the user
+    std::function<void(GroupId, Incarnation)> on_stored;  ///< that node has data
+    std::function<void(GroupId)> on_stopped;              ///< the host has let go of the node of a group of the user
   };
 
   SimulatedProcess(Machine& machine, Software software, Hooks hooks);
@@ -40,7 +40,10 @@ class SimulatedProcess final : public hosting::Process, private Job {
   /// Lets the logs take a turn soon if they have work. Call it after each job.
   void poll();
   /// Keeps the logs until the end of this object, so that they outlive their storages.
-  void hold_logs();
+  void hold_logs() { held_logs_ = logs(); }
+  [[nodiscard]] std::vector<std::shared_ptr<storage::shared::DrivenLog>> logs() const;
+  /// Is empty until a replica of the user has started.
+  std::optional<SimulatedBudget> budget;
 
   [[nodiscard]] TimePoint now() const override { return machine_.runtime.now(); }
   [[nodiscard]] std::chrono::system_clock::time_point wall_time() const override;
@@ -57,14 +60,14 @@ class SimulatedProcess final : public hosting::Process, private Job {
   [[nodiscard]] Expected<hosting::Replica> make_node(Parts parts) override;
   void on_stopping(GroupId /*group*/) override {}
   void on_stopped(GroupId group) override { hooks_.on_stopped(group); }
-  void adjust_placement(NodeOptions& options) override { shorten_times(options); }
+  void adjust_placement(NodeOptions& options) override;
   [[nodiscard]] std::size_t starts_max() const override { return machine_.starts_max.value_or(hosting::kStartsMax); }
   [[nodiscard]] std::size_t workers() const override { return routers_.size(); }
   [[nodiscard]] Runtime& router_runtime(std::size_t worker) override { return *routers_.at(worker); }
   [[nodiscard]] Runtime& add_runtime() override { return machine_.take_lanes().runtime; }
   /// The last worker counts as busy.
   [[nodiscard]] Duration linger(std::size_t worker, std::size_t /*groups*/) const override {
-    return std::chrono::milliseconds(worker + 1 == workers() ? 2 : 0);
+    return std::chrono::milliseconds(worker + 1 == workers() && machine_.site.stage.is_checked ? 2 : 0);
   }
   void close() override {}
   void drain() override {}
@@ -83,7 +86,6 @@ class SimulatedProcess final : public hosting::Process, private Job {
   std::vector<Runtime*> routers_;
   std::vector<std::weak_ptr<storage::shared::DrivenLog>> logs_;
   std::vector<std::shared_ptr<storage::shared::DrivenLog>> held_logs_;
-  std::optional<SimulatedBudget> budget_;
   bool is_turn_due_ = false;
 };
 

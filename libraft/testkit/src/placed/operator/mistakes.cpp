@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
-#include <set>
-#include <utility>
 #include <vector>
 
 namespace libraft::testkit::placed {
@@ -12,7 +10,7 @@ namespace libraft::testkit::placed {
 using namespace std::chrono_literals;
 
 void Mistakes::tend() {
-  while (!steps_.empty() && steps_.begin()->first <= fleet_.stage.now()) steps_.extract(steps_.begin()).mapped()();
+  while (!steps_.empty() && steps_.begin()->first <= stage_.now()) steps_.extract(steps_.begin()).mapped()();
 }
 
 SimulatedHost& Mistakes::any_member() {
@@ -32,7 +30,7 @@ void Mistakes::make_one() {
 
 void Mistakes::recover_across_partition() {
   SimulatedHost& host = any_member();
-  fleet_.stage.strike("network.partition", host.id());
+  stage_.strike("network.partition", host.id());
   const Duration lasts = random_.between(1s, 5s);
   if (random_.below(3) == 0) {  // the host still reaches one other
     const NodeId bridge = any_member().id();
@@ -64,10 +62,9 @@ void Mistakes::recover_after_outage() {
     const std::uint64_t fate = after == Duration() && random_.below(4) != 0 ? 0 : 1 + random_.below(5);
     const Duration down = fate < 3 ? all_down - after + random_.between(0ms, 300ms) : random_.between(5s, 10s);
     in(after, [this, id, down, is_slow = fate == 1 || fate == 2] {
-      fleet_.stage.strike("process.outage", id);
+      stage_.strike("process.outage", id);
       faults_.hold_down(id, down);
-      if (is_slow)
-        fleet_.host(id).machine.new_replicas_hang_until = fleet_.stage.now() + down + random_.between(2s, 6s);
+      if (is_slow) fleet_.host(id).machine.new_replicas_hang_until = stage_.now() + down + random_.between(2s, 6s);
       in(down, [this, id] { faults_.start(id); });
     });
     after += pause;
@@ -101,9 +98,9 @@ void Mistakes::interrupt(const RecoveryPlan& plan) {
     if (each.survivor != NodeId{} && fleet_.host(each.survivor).is_up()) survivors.push_back(each.survivor);
   }
   if (survivors.empty()) return;
-  const NodeId id = survivors.at(random_.below(survivors.size()));
+  const NodeId id = any_of(survivors);
   const auto share = static_cast<std::uint64_t>(std::count(survivors.begin(), survivors.end(), id));
-  fleet_.stage.strike("process.crash_in_recovery", id);
+  stage_.strike("process.crash_in_recovery", id);
   Machine& machine = fleet_.host(id).machine;
   if (random_.below(4) == 0) machine.disk.disk.power_off_at(random_.below(400));
   machine.recoveries_until_power_cut = random_.below(3) == 0 ? 1 + random_.below(share) : share;
@@ -114,7 +111,7 @@ void Mistakes::interrupt(const RecoveryPlan& plan) {
     for (const NodeId other : fleet_.started) {
       if (other != id && faults_.is_held_down(other)) down.push_back(other);
     }
-    if (!down.empty()) faults_.release(down.at(random_.below(down.size())));
+    if (!down.empty()) faults_.release(any_of(down));
     for (const NodeId other : fleet_.started) faults_.start(other);
     in(random_.between(300ms, 1s), [this] { recover_on(any_member(), false); });
   });

@@ -1,8 +1,7 @@
 // Mistakes: recovers as people do on a bad day: during a partition, too early, twice, or from two places at once.
 #pragma once
 
-#include "placed/operator/operator.hpp"
-#include "placed/operator/recoveries.hpp"
+#include "placed/actor.hpp"
 
 #include <functional>
 #include <map>
@@ -10,14 +9,9 @@
 
 namespace libraft::testkit::placed {
 
-class Mistakes {
+class Mistakes : private Actor {
  public:
-  Mistakes(Fleet& fleet, PassingFaults& faults, Operator& calls, Recoveries& recoveries)
-      : fleet_(fleet),
-        faults_(faults),
-        calls_(calls),
-        recoveries_(recoveries),
-        random_(fleet.stage.stream(Draws::mistakes)) {}
+  explicit Mistakes(const Actors& actors) : Actor(actors, Draws::mistakes) {}
 
   /// Begins one, often together with the outage that provokes it.
   void make_one();
@@ -33,13 +27,8 @@ class Mistakes {
   void interrupt(const RecoveryPlan& plan);
   /// Prefers a host that runs.
   [[nodiscard]] SimulatedHost& any_member();
-  void in(Duration time, std::function<void()> step) { steps_.emplace(fleet_.stage.now() + time, std::move(step)); }
+  void in(Duration time, std::function<void()> step) { steps_.emplace(stage_.now() + time, std::move(step)); }
 
-  Fleet& fleet_;
-  PassingFaults& faults_;
-  Operator& calls_;
-  Recoveries& recoveries_;
-  RandomStream random_;
   std::multimap<TimePoint, std::function<void()>> steps_;
 };
 

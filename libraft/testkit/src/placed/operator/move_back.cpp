@@ -1,4 +1,5 @@
-#include "placed/operator/move_back.hpp"
+// See move_away_and_back().
+#include "placed/actor.hpp"
 
 #include "core/members.hpp"
 
@@ -33,7 +34,7 @@ bool find_hosts_of_move(Fleet& fleet, GroupId group, HostsOfMove& found) {
 }
 
 /// Returns true as soon as the second replica runs, with a log that reaches `entry`.
-bool move_twice(const Incident::Actors& actors, GroupId group, const HostsOfMove& hosts, LogIndex entry) {
+bool move_twice(const Actors& actors, GroupId group, const HostsOfMove& hosts, LogIndex entry) {
   Fleet& fleet = actors.fleet;
   SimulatedHost& host = fleet.host(hosts.unrecorded);
   const auto has_commit = [&] { return host.status(group).commit > LogIndex{1}; };
@@ -53,7 +54,7 @@ bool move_twice(const Incident::Actors& actors, GroupId group, const HostsOfMove
 
 }  // namespace
 
-void move_away_and_back(const Incident::Actors& actors, GroupId group, RandomStream& random) {
+void move_away_and_back(const Actors& actors, GroupId group, RandomStream& random) {
   Fleet& fleet = actors.fleet;
   HostsOfMove hosts;
   if (!fleet.run_until([&] { return find_hosts_of_move(fleet, group, hosts); }, kMoveBackPatience)) return;

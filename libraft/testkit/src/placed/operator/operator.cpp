@@ -15,8 +15,6 @@
 #include <optional>
 #include <span>
 #include <string_view>
-#include <utility>
-#include <variant>
 
 namespace libraft::testkit::placed {
 namespace {
@@ -71,9 +69,9 @@ task::Task<Expected<>> restore_from(hosting::HostCluster& cluster, std::shared_p
   co_return co_await hosting::restore_groups(cluster, *file, std::move(options));
 }
 
-task::Task<task::Done> save_replica(Fleet& fleet, SimulatedHost& host, hosting::LocalGroups& local, std::string id,
+task::Task<task::Done> save_replica(Fleet& fleet, SimulatedHost& host, hosting::HostCluster& cluster, std::string id,
                                     bool discards) {
-  Expected<libraft::Backup> backup = co_await local.back_up(id);
+  Expected<libraft::Backup> backup = co_await cluster.removals().back_up(id);
   const std::optional<StateId> state = backup ? state_in(bytes_of(*backup)) : std::nullopt;
   fleet.stage.trace(fmt::format("backup of {} on host {}: {}", id, host.id().value, reason_or_done(backup)));
   for (const StoredReplica& replica : state ? fleet.replicas(host.id()) : std::vector<StoredReplica>()) {
@@ -85,11 +83,11 @@ task::Task<task::Done> save_replica(Fleet& fleet, SimulatedHost& host, hosting::
   if (!discards) co_return task::Done();
   fleet.destroy_data([&] {
     fleet.discarded.emplace(host.id(), id);
-    const auto item = local.records.set_aside().find(id);
+    const auto item = cluster.local().records.set_aside().find(id);
     if (item && item->record.step == hosting::SetAsideRecord::Step::stopped)
       fleet.discarded_in_place.emplace(host.id(), item->record.group, item->record.occupant);
   });
-  const Expected<> done = co_await local.discard(id, hosting::LocalGroups::Discard::forced);
+  const Expected<> done = co_await cluster.removals().discard(id, hosting::Removals::Discard::forced);
   if (done) ++fleet.stage.marks["placed_replica_discarded"];
   co_return task::Done();
 }
@@ -149,6 +147,21 @@ void Operator::create(SimulatedHost& host, GroupId group) {
   ask(host, placement::Create{{group}, factor_of(group)});
 }
 
+bool Operator::give_up(GroupId group) {
+  if (wanted.erase(group) == 0) return false;
+  deleted.insert(group);
+  fleet_.site.ledger.expect_deletion(group);
+  return true;
+}
+
+void Operator::turn_over() {
+  SimulatedHost& host = fleet_.any_host(random_);
+  const GroupId group{3 + random_.below(kGroups - 2)};
+  if (deleted.contains(group) || spared.contains(host.id())) return;
+  fleet_.stage.strike(Fault::group_turnover, host.id());
+  give_up(group) ? ask(host, placement::Delete{{group}}) : create(host, group);
+}
+
 void Operator::change_something() {
   SimulatedHost& host = fleet_.any_host(random_);
   const GroupId group{1 + random_.below(kGroups)};
@@ -157,9 +170,7 @@ void Operator::change_something() {
   if (spared.contains(host.id())) return;
   if (kind < 3 && !deleted.contains(group)) {
     create(host, group);
-  } else if (kind == 3 && group.value > 2 && wanted.erase(group) != 0) {
-    deleted.insert(group);
-    fleet_.site.ledger.expect_deletion(group);
+  } else if (kind == 3 && group.value > 2 && give_up(group)) {
     ask(host, placement::Delete{{group}});
   } else if (kind >= 4 && kind < 8 && !removed.contains(other) && !faults_.is_held_down(other)) {
     faults_.start(other);
@@ -186,14 +197,14 @@ void Operator::tune_something() {
     const NodeId other = fleet_.any_host(random_).id();
     ask(host, placement::SetMaintenance{other, random_.below(2) == 0});
   } else if (kind < 12 && factor_of(group) == kFactor) {
+    if (kind < 10) resized.insert(group);
     ask(host, placement::Resize{{group}, kind < 10 ? kFactor + 1 : kFactor});
-  } else if (kind == 12 && group.value > 3 && wanted.erase(group) != 0) {
+  } else if (kind == 12 && group.value > 3 && give_up(group)) {
     fleet_.stage.strike("operator.remove_by_hand", host.id());
-    deleted.insert(group);
-    fleet_.site.ledger.expect_deletion(group);
     fleet_.expect_histories(group);
     for (SimulatedHost& each : fleet_.hosts) {
-      if (each.local() != nullptr) each.call(each.local()->remove({group}), [](const Expected<>& /*done*/) {});
+      if (each.local() != nullptr)
+        each.call(each.cluster()->removals().remove({group}), [](const Expected<>& /*done*/) {});
     }
   } else {
     ask(host, placement::Cancel{});
@@ -204,16 +215,13 @@ bool Operator::complete(const placement::Operation& operation, NodeId except) {
   Stage& stage = fleet_.stage;
   const TimePoint end = stage.now() + kPatience;
   std::string reason;
-  while (stage.now() < end && !stage.verdicts.has_violation()) {
+  while (stage.now() < end && !stage.has_failed()) {
     SimulatedHost& host = fleet_.any_host(random_);
     if (!host.is_member() || host.id() == except || spared.contains(host.id())) {
       fleet_.run_for(10ms);
       continue;
     }
-    const auto result = std::make_shared<std::optional<Expected<>>>();
-    host.cluster()->placer().run(operation, 2s, [result](Expected<> outcome) { *result = std::move(outcome); });
-    fleet_.run_until([&] { return result->has_value(); }, 5s);
-    const Expected<> done = result->value_or(failed({}));
+    const Expected<> done = fleet_.await([&](auto then) { host.cluster()->placer().run(operation, 2s, then); }, 5s);
     reason = reason_or_done(done);
     stage.trace(fmt::format("{} on host {}: {}", name_of(operation), host.id().value, reason));
     if (done || done.error().error == errc::invalid_argument) return done.has_value();
@@ -256,7 +264,7 @@ void Operator::restore(SimulatedHost& host, GroupId group, const std::function<v
 }
 
 void Operator::save(SimulatedHost& host, const std::string& id, bool discards) {
-  if (host.local() != nullptr) host.call(save_replica(fleet_, host, *host.local(), id, discards), [](task::Done) {});
+  if (host.local() != nullptr) host.call(save_replica(fleet_, host, *host.cluster(), id, discards), [](task::Done) {});
 }
 
 void Operator::discard_without_force(SimulatedHost& host, const std::string& id) {

@@ -9,7 +9,6 @@
 
 #include <libraft/export.hpp>
 
-#include <chrono>
 #include <cstddef>
 #include <functional>
 #include <map>
@@ -18,9 +17,6 @@
 #include <utility>
 
 namespace libraft::testkit::placed {
-
-/// How long a call or a state of the cluster may take when there are no faults.
-inline constexpr Duration kPatience = std::chrono::seconds(60);
 
 class LIBRAFT_EXPORT Operator {
  public:
@@ -31,6 +27,8 @@ class LIBRAFT_EXPORT Operator {
 
   void ask(SimulatedHost& host, placement::Operation operation);
   void create(SimulatedHost& host, GroupId group);
+  /// Creates a group that is new, or deletes one.
+  void turn_over();
   /// Creates or deletes a group, adds or removes a host, moves a replica, or rebalances.
   void change_something();
   /// Begins or ends a maintenance, changes a number of replicas, cancels, or removes all replicas of a group by hand.
@@ -52,10 +50,13 @@ class LIBRAFT_EXPORT Operator {
 
   [[nodiscard]] placement::Add addition_of(NodeId host) const { return {{host, fleet_.site.addresses.at(host)}}; }
   [[nodiscard]] std::size_t factor_of(GroupId group) const { return single_voters.contains(group) ? 1 : kFactor; }
+  /// Notes that the group is to be deleted. Returns false, and does nothing, if it is not wanted.
+  bool give_up(GroupId group);
 
   std::set<GroupId> single_voters;
   std::set<GroupId> wanted;
   std::set<GroupId> deleted;
+  std::set<GroupId> resized;  ///< at some time, the operator has asked for another number of voters than factor_of()
   std::set<NodeId> added;
   std::set<NodeId> removed;
   std::set<NodeId> spared;  ///< change_something() neither adds nor removes these hosts

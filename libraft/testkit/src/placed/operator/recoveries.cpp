@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <optional>
 #include <set>
-#include <vector>
 
 namespace libraft::testkit::placed {
 namespace {

@@ -47,9 +47,8 @@ DiskSurvey survey_of(const FaultFileSystem& disk, const DiskStorage& storages, N
   FaultFileSystem copy;
   copy_to(copy);
   const std::unique_ptr<Storage> storage = storages.make(copy, id);
-  if (const auto opened = storage->open(); opened && (!*opened || passes_scrub(*storage))) {
+  if (const auto opened = storage->open(); opened && (!*opened || passes_scrub(*storage)))
     return survey_from(opened->value_or(RecoveredState{}));
-  }
   DiskSurvey survey;
   if (const auto salvage = storage->salvage()) {
     survey = survey_from((*salvage)->damage().state);

@@ -1,10 +1,8 @@
 #include "run/faults/fault_limits.hpp"
 
 #include "protocol/metadata.hpp"
-#include "simulation/simulated_log.hpp"
 
 #include <algorithm>
-#include <vector>
 
 namespace libraft::testkit {
 
@@ -20,7 +18,7 @@ std::string FaultLimits::memo_of(NodeId id) const {
 }
 
 DiskSurvey FaultLimits::survey(NodeId id, std::span<const Corruption> corruptions) const {
-  return survey_of(*cluster_.simulation().disk(id), storages_, id, corruptions);
+  return survey_of(*simulation_.disk(id), service_.storage, id, corruptions);
 }
 
 // The state of the cluster.
@@ -30,8 +28,8 @@ bool FaultLimits::is_impaired(NodeId id) const {
   if (disk.is_old_copy || disk.is_deleted || disk.has_forgotten()) return true;
   // Without salvage, Nemesis mends the damage.
   if (disk.harm == DiskShadow::Harm::none || !cluster_.can_salvage()) return false;
-  // An open shared log does not fall back on a record that it has copied, as the survey would.
-  if (!cluster_.simulation().status(id).repair.empty()) return true;
+  // An open log does not fall back on an older record, as the survey would.
+  if (!simulation_.status(id).repair.empty()) return true;
   const DiskSurvey found = survey(id);
   return found.is_damaged || found.last() < disk.log.last();
 }
@@ -52,7 +50,7 @@ std::set<NodeId> FaultLimits::able_of(std::span<const NodeId> nodes) const {
 }
 
 std::vector<NodeId> FaultLimits::awaited_outsiders(NodeId id, const std::set<NodeId>& nodes) const {
-  if (!cluster_.is_up(id) || cluster_.simulation().status(id).abstention.empty()) return {};
+  if (!cluster_.is_up(id) || simulation_.status(id).abstention.empty()) return {};
   std::vector<NodeId> outsiders = cluster_.ids();
   std::erase_if(outsiders, [&](NodeId other) {
     return nodes.contains(other) || !cluster_.is_up(other) || shadow_of(other).log.last() <= shadow_of(id).log.last();
@@ -60,12 +58,8 @@ std::vector<NodeId> FaultLimits::awaited_outsiders(NodeId id, const std::set<Nod
   return outsiders;
 }
 
-std::vector<Membership> FaultLimits::open_goals() const {
-  return caretaker_ != nullptr ? caretaker_->open_goals() : std::vector<Membership>{};
-}
-
 bool FaultLimits::can_decide(const std::set<NodeId>& nodes) const {
-  const std::vector<Membership> goals = open_goals();
+  const std::vector<Membership> goals = caretaker_.open_goals();
   const auto can_reach = [&](const Membership& goal) { return ledger_.can_reach(nodes, goal.voters); };
   return ledger_.can_decide(nodes) && std::all_of(goals.begin(), goals.end(), can_reach);
 }
@@ -85,7 +79,7 @@ bool FaultLimits::has_old_copy() const {
 bool FaultLimits::are_members_settled() const {
   const Configuration& members = ledger_.history.committed_configuration().value;
   return ledger_.history.possible_configurations().size() == 1 && !members.goal && members.outgoing_voters.empty() &&
-         open_goals().empty();
+         caretaker_.open_goals().empty();
 }
 
 /// The sound nodes are a quorum, so one of them took part in each commit.
@@ -115,15 +109,10 @@ bool FaultLimits::can_corrupt(NodeId id, std::span<const Corruption> corruptions
   if (after.is_lost && memo_of(id).empty() && cluster_.can_salvage()) return false;
   // A crash may have torn one mark, which leaves the other as the last copy.
   if (!cluster_.is_up(id) && (!disk.is_sealed || torn_.contains(id)) && after.memo != memo_of(id)) return false;
-  // A shared log needs a mark with a roster, and a memo reaches the mark only later.
-  const SimulatedLog* const log = find_log(cluster_.simulation(), id);
-  if (log != nullptr && !log->is_marked() && (after.is_lost || after.memo != memo_of(id))) return false;
-  // The survey sees no damage in a file that waits for its next use.
-  if (log != nullptr && log->dooms_a_later_salvage(corruptions)) return false;
   // If the end of the log is not recorded yet, a loss there may look like a torn write, or like nothing at all.
   if (std::max(after.last(), after.loss.last) < disk.log.last()) {
     if (disk.is_sealed && is_further) return false;
-    if (!disk.is_sealed && !(is_patient_ && after.loss.is_suspected) && !is_log_on_others(id)) return false;
+    if (!disk.is_sealed && !(settings_.is_patient && after.loss.is_suspected) && !is_log_on_others(id)) return false;
   }
   if (can_do_without(id)) return true;
   // A running node may still make a snapshot of a file that does not matter yet.
@@ -133,7 +122,7 @@ bool FaultLimits::can_corrupt(NodeId id, std::span<const Corruption> corruptions
 
 bool FaultLimits::must_survive_garbling(NodeId id) const {
   const DiskShadow& disk = shadow_of(id);
-  return storages_.survives_garbled_sectors && disk.harm == DiskShadow::Harm::none && !disk.is_old_copy &&
+  return service_.storage.survives_garbled_sectors && disk.harm == DiskShadow::Harm::none && !disk.is_old_copy &&
          !disk.is_deleted && !failing_syncs_.contains(id);
 }
 
@@ -208,7 +197,9 @@ std::optional<Backup> FaultLimits::back_up(NodeId id) const {
   const LogId members_at = ledger_.history.committed_configuration().at;
   if (disk.harm != DiskShadow::Harm::none || is_impaired(id)) return std::nullopt;
   if (members_at == LogId{} || !disk.log.covers(members_at)) return std::nullopt;
-  return Backup{cluster_.simulation().disk(id)->image(), memo_of(id), disk.incarnation, members_at};
+  Backup backup{simulation_.disk(id)->image(), memo_of(id), disk.incarnation, members_at};
+  if (cluster_.has_durable_machines()) backup.state = simulation_.state_machine_disk(id).image();
+  return backup;
 }
 
 bool FaultLimits::can_restore(NodeId id, const Backup& backup) const {

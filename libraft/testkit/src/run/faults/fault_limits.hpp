@@ -27,12 +27,10 @@ struct Backup {
   std::optional<DiskImage> state = {};  ///< the disk of a durable state machine
 };
 
-class FaultLimits final : public Watcher {
+class FaultLimits final : public Watcher, private Part {
  public:
-  /// `caretaker` is null if the members never change.
-  FaultLimits(const Ledger& ledger, const Cluster& cluster, const Caretaker* caretaker, const DiskStorage& storages,
-              bool is_patient)
-      : ledger_(ledger), cluster_(cluster), caretaker_(caretaker), storages_(storages), is_patient_(is_patient) {}
+  FaultLimits(Cluster& cluster, const Ledger& ledger, const Caretaker& caretaker)
+      : Part(cluster), ledger_(ledger), caretaker_(caretaker) {}
 
   /// Returns whether the node has data that are damaged, incomplete, deleted or outdated.
   [[nodiscard]] bool is_impaired(NodeId id) const;
@@ -96,7 +94,6 @@ class FaultLimits final : public Watcher {
   [[nodiscard]] const DiskShadow& shadow_of(NodeId id) const;
   [[nodiscard]] std::string memo_of(NodeId id) const;
   [[nodiscard]] DiskSurvey survey(NodeId id, std::span<const Corruption> corruptions = {}) const;
-  [[nodiscard]] std::vector<Membership> open_goals() const;
   [[nodiscard]] bool needs_old_disk_of(const std::set<NodeId>& nodes) const;
   [[nodiscard]] bool has_old_copy() const;
   /// Returns whether no change of members is in progress or asked for.
@@ -110,10 +107,7 @@ class FaultLimits final : public Watcher {
   [[nodiscard]] bool is_on_minority(LogId entry) const;
 
   const Ledger& ledger_;
-  const Cluster& cluster_;
-  const Caretaker* const caretaker_;
-  const DiskStorage& storages_;
-  const bool is_patient_;
+  const Caretaker& caretaker_;
   std::map<NodeId, std::string> memos_;
   std::set<NodeId> without_superblocks_;
   std::set<NodeId> lost_by_write_error_;

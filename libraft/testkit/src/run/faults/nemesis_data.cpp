@@ -1,63 +1,13 @@
 // The faults of Nemesis that destroy stored data. Nothing here repairs them: the nodes must do that.
 #include "run/nemesis.hpp"
 
-#include "simulation/simulated_disk.hpp"
-#include "simulation/simulated_log.hpp"
-
 #include <libraft/status.hpp>
 
 #include <algorithm>
 #include <array>
-#include <string_view>
 
 namespace libraft::testkit {
 namespace {
-
-Corruption flipped_bit(const std::string& path, std::string_view contents, std::uint64_t at, Random& random) {
-  const auto byte = static_cast<unsigned char>(contents[at]) ^ (1u << random.below(8));
-  return {Corruption::Kind::overwrite, path, at, std::string(1, static_cast<char>(byte))};
-}
-
-Corruption zeros_at(const std::string& path, std::string_view contents, std::uint64_t at, std::uint64_t bytes) {
-  return {Corruption::Kind::overwrite, path, at,
-          std::string(std::min<std::uint64_t>(bytes, contents.size() - at), '\0')};
-}
-
-/// Returns the extension of the file, or its name if it has none.
-std::string kind_of_file(const std::string& path) {
-  return path.substr(path.find_last_of("./") + 1);
-}
-
-/// Damages up to three places of one file. Each kind of file is equally likely, however many segments a log has. A
-/// host can also lose a sector, the end of the file, or all of it.
-std::vector<Corruption> draw_rot(const FaultFileSystem& disk, bool is_host, Random& random) {
-  std::map<std::string, std::vector<std::string>> kinds;
-  for (const std::string& path : disk.paths()) {
-    if (!disk.contents(path)->empty()) kinds[kind_of_file(path)].push_back(path);
-  }
-  if (kinds.empty()) return {};
-  const auto has_fewer = [](const auto& a, const auto& b) { return a.second.size() < b.second.size(); };
-  const auto kind = random.chance(400000)
-                        ? std::max_element(kinds.begin(), kinds.end(), has_fewer)
-                        : std::next(kinds.begin(), static_cast<std::ptrdiff_t>(random.below(kinds.size())));
-  const std::vector<std::string>& paths = kind->second;
-  const std::string& path = random.chance(400000) ? paths.back() : paths[random.below(paths.size())];
-  const std::string contents = *disk.contents(path);
-  const std::uint64_t used = contents.find_last_not_of('\0') + 1;
-  if (is_host && random.chance(450000)) {
-    constexpr std::array kLosses{Corruption::Kind::bad_sector, Corruption::Kind::cut, Corruption::Kind::removal};
-    const Corruption::Kind loss = kLosses[random.below(kLosses.size())];
-    return {{loss, path, random.below(used != 0 ? used : contents.size())}};
-  }
-  std::vector<Corruption> corruptions;
-  for (std::uint64_t places = random.between(1, 3); places > 0; --places) {
-    const std::uint64_t at = random.below(used != 0 && random.chance(800000) ? used : contents.size());
-    const std::uint64_t page = random.chance(500000) ? 512 : 4096;
-    corruptions.push_back(random.chance(600000) ? flipped_bit(path, contents, at, random)
-                                                : zeros_at(path, contents, at - at % page, page));
-  }
-  return corruptions;
-}
 
 /// `before` is the last entry before the last write.
 Corruption draw_lost_tail(const FaultFileSystem& disk, const DiskRange& before, Random& random) {
@@ -81,14 +31,13 @@ Corruption draw_lost_tail(const FaultFileSystem& disk, const DiskRange& before, 
 }  // namespace
 
 void Nemesis::strike_data(const FaultEvent& event, const Target& target, NodeId node) {
-  Simulation& simulation = cluster_.simulation();
   if (event.fault == Fault::rot) return rot(event, target, node);
   if (!cluster_.is_running(node)) return;
   switch (event.fault) {
     case Fault::lost_tail:
       return lose_tail(node, event);
     case Fault::garbled_sector:  // on_crashed() garbles
-      simulation.crash_after_file_call(node, FileCall::write_at, 1);
+      simulation_.crash_after_file_call(node, FileCall::write_at, 1);
       in_write_[node] = event.lasts;
       return doom(node);
     case Fault::snapshot_rot:
@@ -100,14 +49,14 @@ void Nemesis::strike_data(const FaultEvent& event, const Target& target, NodeId 
         crash_for(node, event.lasts / 4);
       }
       return later(event.lasts / 5, [this, node, event] {
-        if (const auto backups = limits_.back_up(node)) restore_later(node, event, *backups, 5);
+        if (const auto backup = limits_.back_up(node)) restore_later(node, event, *backup, 5);
       });
     case Fault::deleted_folder:
       // A node that is still starting would just format the empty folder.
-      if (simulation.status(node).state != NodeState::running || !limits_.can_lose_disk(node)) return;
+      if (simulation_.status(node).state != NodeState::running || !limits_.can_lose_disk(node)) return;
       count(event.fault);
       doom(node);
-      simulation.delete_folder(node);
+      simulation_.delete_folder(node);
       return;
     default:
       return swap_disk(node, event, target.count);
@@ -119,11 +68,9 @@ bool Nemesis::corrupt(NodeId id, Fault fault, const std::vector<Corruption>& cor
   if (!is_harmless && !limits_.can_corrupt(id, corruptions)) return false;
   count(fault);
   for (const Corruption& each : corruptions) {
-    // The node may notice the removal before the damage. A host needs only its newest segment.
-    const SimulatedLog* const log = find_log(cluster_.simulation(), id);
-    const bool is_needed = log == nullptr || log->is_newest_segment(each.path);
-    if (each.kind == Corruption::Kind::removal && is_needed && cluster_.is_up(id)) doom(id);
-    corrupt_file(cluster_.simulation(), id, each);
+    // The node may notice the removal before the damage.
+    if (each.kind == Corruption::Kind::removal && cluster_.is_up(id)) doom(id);
+    corrupt_file(simulation_, id, each);
   }
   return true;
 }
@@ -138,8 +85,8 @@ void Nemesis::ambush(const FaultEvent& event) {
 // Parts of files.
 
 bool Nemesis::flip_in(NodeId id, Fault fault, DiskPart part, Random& random) {
-  const FaultFileSystem& disk = *cluster_.simulation().disk(id);
-  const auto range = storages_.find ? storages_.find(disk, id, part) : std::nullopt;
+  const FaultFileSystem& disk = *simulation_.disk(id);
+  const auto range = service_.storage.find ? service_.storage.find(disk, id, part) : std::nullopt;
   const auto contents = range ? disk.contents(range->path) : std::nullopt;
   if (!contents || range->size == 0 || range->offset + range->size > contents->size()) return false;
   return corrupt(id, fault, {flipped_bit(range->path, *contents, range->offset + random.below(range->size), random)});
@@ -151,14 +98,9 @@ void Nemesis::flip(NodeId id, const FaultEvent& event) {
   const DiskPart part = kParts[(event.draw >> 40) % kParts.size()];
   if (cluster_.can_salvage()) {
     Random random(event.draw, 0);
-    if (settings_.hosts && random.chance(500000)) {
-      // The scrub or the cleaner finds these while the log is open. Many records are garbage, so one is not enough.
-      for (int flips = 0; flips < 3; ++flips) flip_in(id, event.fault, DiskPart::log_middle, random);
-      return;
-    }
     if (!flip_in(id, event.fault, part, random)) return;
   } else {
-    if (!cluster_.simulation().damage(id, part)) return;
+    if (!simulation_.damage(id, part)) return;
     count(event.fault);
     doom(id);
   }
@@ -181,7 +123,7 @@ void Nemesis::rot(const FaultEvent& event, const Target& target, NodeId node) {
     for (const NodeId id : victims) {
       Random random(draw, id.value);
       do {
-        corrupt(id, Fault::rot, draw_rot(*cluster_.simulation().disk(id), settings_.hosts.has_value(), random));
+        corrupt(id, Fault::rot, draw_rot(*simulation_.disk(id), simulation_.disk(id)->paths(), false, random));
       } while (random.chance(300000));
     }
   });
@@ -203,8 +145,8 @@ void Nemesis::lose_tail(NodeId id, const FaultEvent& event) {
   });
   later(event.lasts * 4 / 5, [=, this] {
     if (is_idle) crash_for(id, event.lasts / 5);
-    const FaultFileSystem& disk = *cluster_.simulation().disk(id);
-    const auto before = storages_.find ? storages_.find(disk, id, DiskPart::log_tail) : std::nullopt;
+    const FaultFileSystem& disk = *simulation_.disk(id);
+    const auto before = service_.storage.find ? service_.storage.find(disk, id, DiskPart::log_tail) : std::nullopt;
     Random random(event.draw, 0);
     if (before) corrupt(id, event.fault, {draw_lost_tail(disk, *before, random)});
   });
@@ -212,31 +154,20 @@ void Nemesis::lose_tail(NodeId id, const FaultEvent& event) {
 }
 
 bool Nemesis::can_garble() const {
-  return cluster_.can_salvage() || (cluster_.has_disks() && storages_.survives_garbled_sectors);
+  return cluster_.can_salvage() || (cluster_.has_disks() && service_.storage.survives_garbled_sectors);
 }
 
 // In a packed log, the sector may also hold records that were acknowledged long ago. An aligned log has no such excuse.
 void Nemesis::garble(NodeId id) {
-  const std::vector<DiskRange> sectors = cluster_.simulation().interrupted_sectors(id);
-  if (sectors.empty() || cluster_.is_up(id)) return;
-  Random random(settings_.seed, id.value << 32 | cluster_.lives(id));
-  const DiskRange& sector = random.chance(500000) ? sectors.front() : sectors[random.below(sectors.size())];
-  const auto contents = cluster_.simulation().disk(id)->contents(sector.path);
-  if (!contents || sector.offset >= contents->size()) return;
   const bool is_harmless = limits_.must_survive_garbling(id);
-  if (!is_harmless && !cluster_.can_salvage()) return;  // nothing would repair the damage
-  const std::uint64_t block = disk_of(cluster_.simulation(), id).files().block_bytes("/");
-  const std::uint64_t bytes = is_harmless && random.chance(500000) ? block : sector.size;
-  Corruption garbled = zeros_at(sector.path, *contents, sector.offset - sector.offset % bytes, bytes);
-  garbled.is_harmless = is_harmless;
-  if (random.chance(800000)) {
-    for (char& byte : garbled.bytes) byte = static_cast<char>(random.draw());
-  }
-  corrupt(id, Fault::garbled_sector, {garbled});
+  if (cluster_.is_up(id) || (!is_harmless && !cluster_.can_salvage())) return;  // nothing would repair the damage
+  Random random(settings_.seed, id.value << 32 | cluster_.lives(id));
+  if (const auto garbled = draw_garbling(disk_of(simulation_, id), is_harmless, random))
+    corrupt(id, Fault::garbled_sector, {*garbled});
 }
 
 void Nemesis::rot_snapshot(NodeId follower, const FaultEvent& event) {
-  if (follower != cluster_.simulation().leader()) crash_for(follower, event.lasts);
+  if (follower != simulation_.leader()) crash_for(follower, event.lasts);
   later(event.lasts * 3 / 4, [this, event] { caretaker_.take_snapshot(node_or_leader({}, event.draw), event.lasts); });
   later(event.lasts * 19 / 20, [this, event] {
     Random random(event.draw, 0);
@@ -248,34 +179,29 @@ void Nemesis::rot_snapshot(NodeId follower, const FaultEvent& event) {
 
 void Nemesis::lose_entries(NodeId id, Duration down) {
   crash_for(id, down);
-  if (cluster_.simulation().lose_entries(id)) count(Fault::lost_entries);
+  if (simulation_.lose_entries(id)) count(Fault::lost_entries);
 }
 
 void Nemesis::lose_disk(NodeId id, const FaultEvent& event) {
   const bool is_told = (event.draw >> 44) % 4 == 0;
   if (!limits_.can_lose_disk(id)) return;
   crash_for(id, event.lasts);
-  if (!cluster_.simulation().replace_disk(id)) return;
-  for (const Tenant& tenant : limits_.tenants_of(id)) {
-    if (is_told) tenant.cluster->tell(id, true);
-  }
+  if (!simulation_.replace_disk(id)) return;
+  if (is_told) cluster_.tell(id, true);
   count(Fault::lost_disk);
   ambush(event);
 }
 
 // The other members need some time to see the later start.
-void Nemesis::restore_later(NodeId id, const FaultEvent& event, const MachineLimits::Backups& backups, int attempts) {
+void Nemesis::restore_later(NodeId id, const FaultEvent& event, const Backup& backup, int attempts) {
   later(event.lasts / 2, [=, this] {
-    if (!cluster_.is_up(id) || !limits_.can_restore(id, backups)) {
-      if (attempts > 1) restore_later(id, event, backups, attempts - 1);
+    if (!cluster_.is_up(id) || !limits_.can_restore(id, backup)) {
+      if (attempts > 1) restore_later(id, event, backup, attempts - 1);
       return;
     }
     crash_for(id, event.lasts);
-    if (cluster_.simulation().restore_disk(id, backups.at(kFirstGroup).image)) {
-      for (const Tenant& tenant : limits_.tenants_of(id)) {
-        const std::optional<DiskImage>& state = backups.at(tenant.group).state;
-        if (state) tenant.cluster->simulation().state_machine_disk(id).restore(*state);
-      }
+    if (simulation_.restore_disk(id, backup.image)) {
+      if (backup.state) simulation_.state_machine_disk(id).restore(*backup.state);
       count(Fault::old_copy);
     }
     ambush(event);
@@ -286,7 +212,7 @@ void Nemesis::restore_later(NodeId id, const FaultEvent& event, const MachineLim
 void Nemesis::swap_disk(NodeId id, const FaultEvent& event, std::uint64_t times) {
   if (cluster_.is_up(id) && limits_.can_swap_disk(id)) {
     crash_for(id, std::chrono::milliseconds(1));
-    if (cluster_.simulation().swap_disk(id)) count(Fault::swapped_disk);
+    if (simulation_.swap_disk(id)) count(Fault::swapped_disk);
   }
   if (times > 1) later(event.lasts, [=, this] { swap_disk(id, event, times - 1); });
 }

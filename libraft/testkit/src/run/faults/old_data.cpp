@@ -77,18 +77,16 @@ void write_old_data(const Service& service, Cluster& cluster, Clients& clients, 
   // The voters that have run, beginning with the leader.
   Configuration members = genesis;
   std::vector<Peer*> voters;
-  for (Peer& voter : members.voters) {
+  for (Peer& voter : members.voters)
     voters.insert(voters.begin() + static_cast<std::ptrdiff_t>(random.below(voters.size() + 1)), &voter);
-  }
   const std::size_t majority = voters.size() / 2 + 1;
   if (voters.size() > majority && random.chance(300000)) voters.pop_back();
   for (Peer* const voter : voters) voter->incarnation = {random.draw() | 1};
   members.founder = voters.front()->incarnation;
 
   std::size_t command_bytes_max = options.core.command_bytes_max;
-  for (const NodeId id : cluster.ids()) {
+  for (const NodeId id : cluster.ids())
     command_bytes_max = std::min(command_bytes_max, next_options_of(simulation, id).core.command_bytes_max);
-  }
   const std::vector<Entry> log = draw_old_log(service, clients, members, command_bytes_max, random);
   const std::uint64_t committed = random.between(1, log.size());
   checks.on_old_log(genesis, log, {committed});

@@ -1,4 +1,4 @@
-#include "run/faults/stored_machine.hpp"
+#include "run/faults/strikes.hpp"
 
 #include "base/little_endian.hpp"
 #include "checks/space_check.hpp"
@@ -6,7 +6,6 @@
 
 #include <libraft/durable_state.hpp>
 
-#include <algorithm>
 #include <limits>
 #include <memory>
 #include <stdexcept>
@@ -126,12 +125,6 @@ class StoredMachine final : public StateMachine, private DurableState {
 };
 
 }  // namespace
-
-Service with_stored_state(Service service, const Settings& settings) {
-  const bool strikes = std::any_of(settings.faults.begin(), settings.faults.end(), strikes_state_disk);
-  if (!service.handles_disk_errors || !strikes) return service;
-  return with_stored_state(std::move(service), settings.seed);
-}
 
 Service with_stored_state(Service service, std::uint64_t seed) {
   if (!service.machine) return service;

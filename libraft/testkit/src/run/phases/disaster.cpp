@@ -13,29 +13,21 @@
 
 namespace libraft::testkit {
 
-Disaster::Disaster(const Service& service, const Settings& settings, Cluster& cluster, const Ledger& ledger,
-                   const Backups& backups)
-    : service_(service),
-      settings_(settings),
-      cluster_(cluster),
-      ledger_(ledger),
-      backups_(backups),
-      random_(stream(settings.seed, Purpose::disaster)) {
-  if (service.memory || (!settings.faults.contains(Fault::restore) && !settings.faults.contains(Fault::recover)))
-    return;
-  due_ = TimePoint(random_.between(settings.under_faults / 8, settings.under_faults));
+Disaster::Disaster(Cluster& cluster, const Ledger& ledger, const Backups& backups)
+    : Part(cluster), ledger_(ledger), backups_(backups) {
+  if (service_.memory || (!settings_.has(Fault::restore) && !settings_.has(Fault::recover))) return;
+  due_ = TimePoint(random_.between(settings_.under_faults / 8, settings_.under_faults));
 }
 
 void Disaster::strike(const FaultLimits& limits) {
-  Simulation& simulation = cluster_.simulation();
   for (const NodeId id : cluster_.ids()) {
-    NodeImage image{crashed(simulation.disk(id)->image())};
-    if (cluster_.has_durable_machines()) image.state = crashed(simulation.state_machine_disk(id).image());
+    NodeImage image{crashed(simulation_.disk(id)->image())};
+    if (cluster_.has_durable_machines()) image.state = crashed(simulation_.state_machine_disk(id).image());
     images_.emplace(id, std::move(image));
 
     Known& known = known_[id];
     known.is_sound =
-        simulation.status(id).state == NodeState::running && !limits.is_impaired(id) && !simulation.is_damaged(id);
+        simulation_.status(id).state == NodeState::running && !limits.is_impaired(id) && !simulation_.is_damaged(id);
     if (!known.is_sound) continue;
     const DiskShadow& disk = ledger_.disks.at(id);
     known.committed = disk.snapshot.index;
@@ -52,53 +44,48 @@ DiskImage Disaster::crashed(const DiskImage& image) {
   return files.image();
 }
 
-std::optional<BrokenRule> Disaster::run(TimePoint now, Successor::Times times, Watcher* watcher) {
+void Disaster::run(SuccessorTimes times, Watcher* watcher) {
+  TimePoint now = agenda_.now();
   LogId highest{ledger_.history.committed(), {}};
-  for (const auto& [id, memory] : ledger_.memories) {
+  for (const auto& [id, memory] : ledger_.memories)
     highest = {std::max(highest.index, memory.log.last().index), std::max(highest.term, memory.term)};
-  }
   // The administrator may give up the new cluster too, and begin again. Only the clock tells the two apart.
   const std::uint64_t attempts = random_.chance(200000) ? 2 : 1;
   const bool has_clock = attempts == 2 || !random_.chance(200000);
   const std::chrono::sys_days day = std::chrono::year(has_clock ? 2026 : 1970) / 1 / 1;
-  for (std::uint64_t attempt = 0; attempt < attempts && !verdicts_.has_violation(); ++attempt) {
-    verdicts_.set_time(now);
+  for (std::uint64_t attempt = 0; attempt < attempts && !agenda_.has_failed(); ++attempt) {
     const Order order{{2 + attempt}, day + std::chrono::floor<std::chrono::seconds>(now - TimePoint{})};
-    const bool restores = settings_.faults.contains(Fault::restore);
+    const bool restores = settings_.has(Fault::restore);
     std::optional<Founding> founding;
-    if (settings_.faults.contains(Fault::recover) && (!restores || random_.chance(500000))) {
+    if (settings_.has(Fault::recover) && (!restores || random_.chance(500000))) {
       const std::uint64_t first = random_.below(images_.size());
-      for (std::uint64_t i = 0; i < images_.size() && !founding; ++i) {
+      for (std::uint64_t i = 0; i < images_.size() && !founding; ++i)
         founding = recover({1 + (first + i) % images_.size()}, order);
-      }
-      if (!founding) cluster_.waive(Waiver::recovery_skipped);
     } else {
       founding = restore(backups_.saved().at(random_.below(backups_.saved().size())), order);
     }
-    if (!founding || verdicts_.has_violation()) break;
+    if (!founding || agenda_.has_failed()) break;
     ++strikes_[founding->fault];
     founding->cluster = order.cluster;
     founding->highest = highest;
-    Successor successor(service_, settings_, *founding, backups_, times, random_.draw());
-    if (auto broken = successor.run(now, images_, watcher)) return broken;
-    highest = successor.highest();
-    now = successor.simulation().now() + std::chrono::minutes(1);
-    trace_hash_ ^= successor.simulation().trace_hash();
+    const Succession done = succeed(*founding, times, now, watcher);
+    if (done.broken) return fail(done.broken->invariant, done.broken->node, done.broken->sentence);
+    highest = done.highest;
+    now = done.end + std::chrono::minutes(1);
+    trace_hash_ ^= done.trace_hash;
   }
-  return verdicts_.first();
 }
 
 std::optional<Founding> Disaster::restore(const Backups::Saved& backup, const Order& order) {
   const NodeId id{random_.between(1, images_.size())};
   FaultFileSystem archive;
   archive.put("/backup", backup.bytes);
-  const GroupId group = settings_.hosts ? kFirstGroup : GroupId{};
-  const RestoredNode node{{order.cluster, group, id, {random_.draw() | 1}}, address_of(id), order.now};
+  const RestoredNode node{{order.cluster, {}, id, {random_.draw() | 1}}, address_of(id), order.now};
   FaultFileSystem files;
   std::string reason;
   const auto storage = service_.storage.make(files, id);
   if (!restore_backup(*archive.open("/backup", OpenMode::read).value(), *storage, node, &reason)) {
-    verdicts_.report("iK3", id, "restore_backup failed: " + reason);
+    fail("iK3", id, "restore_backup failed: " + reason);
     return std::nullopt;
   }
   return Founding{Fault::restore, id, {crashed(files.image())}, backup.last.index};
@@ -108,7 +95,7 @@ std::optional<Founding> Disaster::recover(NodeId id, const Order& order) {
   const NodeImage& image = images_.at(id);
   const Known& known = known_.at(id);
   const auto give_up = [&](const std::string& sentence) {
-    if (known.is_sound) verdicts_.report("iK3", id, sentence);
+    if (known.is_sound) fail("iK3", id, sentence);
     if (!known.is_sound) cluster_.waive(Waiver::survivor_passed_over);
     return std::nullopt;
   };
@@ -130,7 +117,7 @@ std::optional<Founding> Disaster::recover(NodeId id, const Order& order) {
   FaultFileSystem files;
   auto storage = service_.storage.make(files, id);
   if (recover_cluster(*service_.storage.make(old_files, id), *storage, cluster, &reason)) {
-    verdicts_.report("iK3", id, "recover_cluster failed, although inspect_survivor has succeeded: " + reason);
+    fail("iK3", id, "recover_cluster failed, although inspect_survivor has succeeded: " + reason);
     return std::nullopt;
   }
   Founding founding{Fault::recover, id, {crashed(files.image()), image.state}};
@@ -146,14 +133,12 @@ void Disaster::describe_log(LogId last, FileSystem& files, Founding& founding) {
            (id.index <= history.committed() && history.committed_at(id.index).term == id.term);
   };
   const auto opened = service_.storage.make(files, founding.node)->open();
-  if (!opened || !*opened) return verdicts_.report("iK3", founding.node, "the recovered storage cannot be opened");
+  if (!opened || !*opened) return fail("iK3", founding.node, "the recovered storage cannot be opened");
   const RecoveredState& state = **opened;
   LogId id = last;
   while (!is_committed(id)) {
     const LogHistory::Made* const made = history.find(id);
-    if (made == nullptr) {
-      return verdicts_.report("iK3", founding.node, fmt::format("the old cluster never had entry {}", text(id)));
-    }
+    if (made == nullptr) return fail("iK3", founding.node, fmt::format("the old cluster never had entry {}", text(id)));
     if (made->kind == EntryKind::command) founding.uncommitted[id.index] = *made;
     id = {{id.index.value - 1}, state.start.term};
     const auto run = std::find_if(state.term_runs.begin(), state.term_runs.end(),

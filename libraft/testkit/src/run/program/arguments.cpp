@@ -37,9 +37,8 @@ template <class Value>
 TakeValue take_whole_number(Value& value, std::uint64_t least = 0) {
   return [&value, least](std::string_view text) -> std::string {
     const auto number = base::parse_number<std::uint64_t>(text);
-    if (!number || *number < least) {
+    if (!number || *number < least)
       return fmt::format("\"{}\" is not a whole number from {} to {}.", text, least, ~std::uint64_t{0});
-    }
     value = base::to_size(*number);
     return {};
   };
@@ -93,8 +92,8 @@ std::vector<Flag> flags_into(Arguments& arguments) {
       {"--nodes", "N", take_whole_number(options.nodes, 1), "size of the cluster, 1 to 9 (default: the seed decides)"},
       {"--hosts", "", take_switch(options.hosts), "run several groups on each machine, with one shared log"},
       {"--placement", "", take_switch(arguments.placement),
-       "only runs of hosts with routing, a placement and an operator (default with --hosts: odd seeds)"},
-      {"--no-placement", "", take_switch(arguments.no_placement), "with --hosts: only runs without a placement"},
+       "only runs of hosts whose placement an operator changes (default with --hosts: odd seeds)"},
+      {"--no-placement", "", take_switch(arguments.no_placement), "with --hosts: only runs without that operator"},
       {"--profile", "swarm|fixed", take_profile(options.fixed_profile),
        "swarm: the seed decides all options and faults; fixed: always the same moderate ones"},
       {"--faults", "TEXT", take_text(arguments.faults),
@@ -166,9 +165,8 @@ std::string complete_options(Arguments& arguments) {
   options.hosts = options.hosts || arguments.placement;
   if (arguments.html == "") arguments.html.reset();
   if (arguments.seed) {
-    if (options.seeds || options.minutes || arguments.first) {
+    if (options.seeds || options.minutes || arguments.first)
       return "--seed is one run. Do not combine it with --seeds, --first or --minutes.";
-    }
     options.first_seed = *arguments.seed;
     options.seeds = 1;
   } else if (arguments.trace || arguments.html || arguments.events) {

@@ -17,7 +17,7 @@ void Backups::begin(const Plan& plan) {
     if (event.fault != Fault::backup) continue;
     agenda_.at(TimePoint(event.at), [this, event] {
       const NodeId drawn = target_of(event, cluster_.ids().size()).node;
-      const NodeId at = drawn != NodeId{} ? drawn : cluster_.simulation().leader();
+      const NodeId at = drawn != NodeId{} ? drawn : simulation_.leader();
       if (at != NodeId{}) request(at, 4 * event.lasts, event.lasts / 2, event.draw);
     });
   }
@@ -26,7 +26,7 @@ void Backups::begin(const Plan& plan) {
 void Backups::request(NodeId at, Duration timeout, Duration pause, std::uint64_t draw) {
   if (!cluster_.is_running(at)) return;
   ++requests_;
-  on_note({name_of(Fault::backup), at, {}, {}});
+  agenda_.note({name_of(Fault::backup), at, {}, {}});
   BackupOptions options;
   options.timeout = timeout;
   const auto reading = std::make_shared<Reading>(Reading{at, floor_, pause, Random(draw, 0)});
@@ -49,9 +49,9 @@ void Backups::read_block(const std::shared_ptr<Reading>& reading) {
   if (count) return judge(*reading);
   if (may_fail_to_read(reading->at)) {
     cluster_.waive(Waiver::backup_unread);
-    return on_note({"request.backup_unreadable", reading->at, {}, {}});
+    return agenda_.note({"request.backup_unreadable", reading->at, {}, {}});
   }
-  find("iK2", fmt::format("a backup of node {} could not be read: {}", reading->at.value, count.error().message()));
+  fail("iK2", fmt::format("a backup of node {} could not be read: {}", reading->at.value, count.error().message()));
 }
 
 bool Backups::may_fail_to_read(NodeId id) {
@@ -63,19 +63,18 @@ void Backups::judge(Reading& reading) {
   files.put("/backup", reading.bytes);
   std::string reason;
   const Result<BackupInfo> info = verify_backup(*files.open("/backup", OpenMode::read).value(), &reason);
-  if (!info) return find("iK2", fmt::format("a backup of node {} is not valid: {}", reading.at.value, reason));
+  if (!info) return fail("iK2", fmt::format("a backup of node {} is not valid: {}", reading.at.value, reason));
 
   const LogId last = info->snapshot.last;
   const LogHistory& history = ledger_.history;
   const std::string what = fmt::format("a backup of node {} ends with entry {}", reading.at.value, text(last));
-  if (last.index < reading.floor) {
-    return find("iK1", fmt::format("{}, but entry {} was acknowledged before it began", what, reading.floor.value));
-  }
+  if (last.index < reading.floor)
+    return fail("iK1", fmt::format("{}, but entry {} was acknowledged before it began", what, reading.floor.value));
   if (last.index == LogIndex{} || last.index > history.committed() ||
       history.committed_at(last.index).term != last.term) {
-    return find("iK1", what + ", which is not committed");
+    return fail("iK1", what + ", which is not committed");
   }
-  on_note({"request.backup_saved", reading.at, {}, text(last)});
+  agenda_.note({"request.backup_saved", reading.at, {}, text(last)});
   saved_.push_back({last, std::move(reading.bytes)});
 }
 

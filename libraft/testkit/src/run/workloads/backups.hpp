@@ -7,17 +7,13 @@
 #pragma once
 
 #include "checks/ledger.hpp"
-#include "run/agenda.hpp"
 #include "run/caretaker.hpp"
 #include "run/cluster.hpp"
 #include "run/plan.hpp"
-#include "run/workloads/executions.hpp"
-#include "simulation/backup_requests.hpp"
+#include "simulation/node_access.hpp"
 #include "simulation/watcher.hpp"
 
-#include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <set>
 #include <string>
@@ -25,7 +21,7 @@
 
 namespace libraft::testkit {
 
-class Backups final : public Watcher {
+class Backups final : public Watcher, private Part {
  public:
   /// A backup that was read to its end.
   struct Saved {
@@ -38,8 +34,8 @@ class Backups final : public Watcher {
     Applied applied;
   };
 
-  Backups(Cluster& cluster, Agenda& agenda, Caretaker& caretaker, const Ledger& ledger)
-      : cluster_(cluster), agenda_(agenda), caretaker_(caretaker), ledger_(ledger) {}
+  Backups(Cluster& cluster, Caretaker& caretaker, const Ledger& ledger)
+      : Part(cluster), caretaker_(caretaker), ledger_(ledger) {}
 
   /// Schedules the events of Fault::backup.
   void begin(const Plan& plan);
@@ -50,9 +46,6 @@ class Backups final : public Watcher {
   [[nodiscard]] const std::vector<Saved>& saved() const { return saved_; }
   [[nodiscard]] const Executions& executions() const { return executions_; }
   [[nodiscard]] const std::vector<Acknowledged>& acknowledged() const { return acknowledged_; }
-
-  std::function<void(std::string invariant, std::string sentence)> find;
-  std::function<void(const FaultNote&)> on_note;
 
   // Watcher.
   void on_batch(NodeId, const ApplyBatch& batch) override;
@@ -74,8 +67,6 @@ class Backups final : public Watcher {
   void judge(Reading& reading);
   [[nodiscard]] bool may_fail_to_read(NodeId id);
 
-  Cluster& cluster_;
-  Agenda& agenda_;
   Caretaker& caretaker_;
   const Ledger& ledger_;
   std::uint64_t requests_ = 0;

@@ -9,7 +9,6 @@
 #include <fmt/format.h>
 
 #include <utility>
-#include <vector>
 
 namespace libraft::testkit {
 
@@ -19,17 +18,10 @@ bool forgets_expired_clients(const Service& service, const Settings& settings) {
          stream(settings.seed, Purpose::sessions, 2).chance(500000);
 }
 
-SessionMisuse::SessionMisuse(const Service& service, Cluster& cluster, Agenda& agenda, const Settings& settings)
-    : cluster_(cluster),
-      agenda_(agenda),
-      settings_(settings.clients),
-      random_(stream(settings.seed, Purpose::sessions, 1)),
-      forgets_expired_(forgets_expired_clients(service, settings)) {}
-
 void SessionMisuse::check(const Operation& operation, std::error_code error) const {
   if (error != errc::invalid_since && error != errc::sequence_reused) return;
-  on_violation(error == errc::invalid_since ? "iU4" : "iU5",
-               fmt::format("operation {} is correct, but was refused: {}", operation.id, error.message()));
+  fail(error == errc::invalid_since ? "iU4" : "iU5",
+       fmt::format("operation {} is correct, but was refused: {}", operation.id, error.message()));
 }
 
 void SessionMisuse::follow(const Operation& operation, LogIndex index) {
@@ -38,34 +30,31 @@ void SessionMisuse::follow(const Operation& operation, LogIndex index) {
 }
 
 void SessionMisuse::send(const Operation& operation, LogIndex index) {
-  const std::vector<NodeId> nodes = cluster_.ids();
-  const NodeId node = nodes[random_.below(nodes.size())];
+  const NodeId node = any_node(random_);
   if (!cluster_.is_up(node) || !cluster_.is_up(operation.at)) return;
-  Simulation& simulation = cluster_.simulation();
   const auto ignore = [](std::error_code, const Applied&) {};
   SubmitOptions options;
-  options.timeout = settings_.timeout;
+  options.timeout = settings_.clients.timeout;
   options.client = operation.session;
   options.sequence = operation.sequence;
   options.since = operation.since;
   const std::uint64_t kind = random_.below(5);
   if (kind == 0) {
-    if (forgets_expired_ || !settings_.has_few_sessions)
-      simulation.forget_expired_clients(node, settings_.timeout, ignore);
+    if (forgets_expired_ || !settings_.clients.has_few_sessions)
+      simulation_.forget_expired_clients(node, settings_.clients.timeout, ignore);
     return;
   }
   if (kind < 3) {
     options.since = {index.value + (std::uint64_t{1} << 60)};
-    return simulation.submit(node, operation.command, std::move(options), ignore);
+    return simulation_.submit(node, operation.command, std::move(options), ignore);
   }
   if (forgets_expired_) return;
-  simulation.submit(node, Bytes(std::string(operation.command.view()) + '!'), std::move(options),
-                    [this, id = operation.id](std::error_code error, const Applied&) {
-                      if (!error)
-                        on_violation(
-                            "iU5",
-                            fmt::format("another command has succeeded with the sequence number of operation {}", id));
-                    });
+  simulation_.submit(
+      node, Bytes(std::string(operation.command.view()) + '!'), std::move(options),
+      [this, id = operation.id](std::error_code error, const Applied&) {
+        if (!error)
+          fail("iU5", fmt::format("another command has succeeded with the sequence number of operation {}", id));
+      });
 }
 
 }  // namespace libraft::testkit

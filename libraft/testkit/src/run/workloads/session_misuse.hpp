@@ -6,12 +6,9 @@
 //   iU5  a sequence number that is reused for another command never succeeds, and a repeat never gets sequence_reused
 #pragma once
 
-#include "run/agenda.hpp"
 #include "run/cluster.hpp"
 #include "simulation/watcher.hpp"
 
-#include <functional>
-#include <string>
 #include <system_error>
 
 namespace libraft::testkit {
@@ -19,27 +16,21 @@ namespace libraft::testkit {
 /// Returns whether the run clears the filter although clients expire, so that their requests can run again.
 [[nodiscard]] bool forgets_expired_clients(const Service& service, const Settings& settings);
 
-class SessionMisuse {
+class SessionMisuse : private Part {
  public:
-  SessionMisuse(const Service& service, Cluster& cluster, Agenda& agenda, const Settings& settings);
+  explicit SessionMisuse(Cluster& cluster) : Part(cluster) {}
 
   /// Checks that the request of a correct client is not refused as a misuse.
   void check(const Operation& operation, std::error_code error) const;
   /// Sometimes sends a request after `operation`, which has succeeded as the entry `index`.
   void follow(const Operation& operation, LogIndex index);
 
-  /// Called with the rule and a description.
-  std::function<void(const char*, std::string)> on_violation;
-
  private:
   void send(const Operation& operation, LogIndex index);
 
-  Cluster& cluster_;
-  Agenda& agenda_;
-  const ClientSettings& settings_;
-  Random random_;
+  Random random_ = stream(settings_.seed, Purpose::sessions, 1);
   /// The filter is cleared although clients expire. Their requests can then run again, and so could a reused number.
-  const bool forgets_expired_;
+  const bool forgets_expired_ = forgets_expired_clients(service_, settings_);
 };
 
 }  // namespace libraft::testkit

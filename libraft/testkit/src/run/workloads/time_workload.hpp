@@ -2,7 +2,8 @@
 // turns the stamps on while the cluster serves. SessionCheck compares the times with the log.
 //
 //   iU7   if the nodes stamp commands, each command has a time, which some wall clock has reached
-//   iU11  a stamp is not ahead of the clocks of a majority of the voters. In a healed cluster, it keeps up with them.
+//   iU11  a stamp is not ahead of the clocks of a majority of the voters. In a healed cluster, it keeps up with them,
+//         also if they have stepped while the group slept.
 #pragma once
 
 #include "run/workloads/workload.hpp"
@@ -19,8 +20,8 @@ namespace libraft::testkit {
 
 class TimeWorkload final : public Workload {
  public:
-  /// With `may_begin_late`, some runs have no stamps at first.
-  TimeWorkload(Parts parts, bool may_begin_late);
+  /// If the service allows it, some runs have no stamps at first.
+  explicit TimeWorkload(Cluster& cluster);
 
   void adjust(NodeOptions& options) const override { options.stamps_commands = has_option_; }
   void begin() override;
@@ -29,9 +30,13 @@ class TimeWorkload final : public Workload {
   [[nodiscard]] std::vector<NodeId> turn_stamps_on();
   /// From `from` on, the cluster is healed, so the stamps must keep up with the clocks. kNever ends that.
   void demand_pace(TimePoint from);
+  /// Sets all clocks forward at once, as after the correction of a time server.
+  void step_all_clocks();
 
-  void on_time(TimePoint now) override;
-  void on_started(NodeId node, std::uint64_t life) override;
+  void on_time(TimePoint now) override {
+    if (now - read_at_ >= std::chrono::milliseconds(5)) read_clocks();
+  }
+  void on_started(NodeId node, std::uint64_t) override { clocks_[node].stamps = has_option_; }
   void on_core_step(NodeId node, const node::CoreStep& step) override;
   void on_batch(NodeId node, const ApplyBatch& batch) override;
 
