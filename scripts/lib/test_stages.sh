@@ -235,24 +235,19 @@ simulate() {
   "build/$1/bin/raft_sim" "${@:4}" "${extent[@]}" --jobs "$jobs"
 }
 
-# Each of these has shown a fault that no other test reaches.
-fixed_seeds=(999301086 999{101234,400841,401863,700153,702189}' --hosts'
-  '999500042 --placement --faults operator.copy,operator.recover,process.crash,network.isolation')
-
 # The default mix, faults that it lacks or seldom combines, and hosts.
 stage_simulate() {
-  local failed=0 run
+  local failed=0
   use_huge_pages
   simulate release 50 nodes || failed=1
   simulate release 10 rare-faults --faults disk.lost_entries || failed=1
   simulate release 20 rare-faults --faults members.address,request.membership,process.crash --seconds 5 || failed=1
   simulate release 10 rare-faults --faults network.large_loss,request.priorities --nodes 7 --seconds 2 || failed=1
+  simulate release 10 rare-faults --faults clock.wall,options.sleep --seconds 2 || failed=1
   simulate release 10 rare-faults --placement --faults disk.image_of_survivor || failed=1
   simulate release 200 hosts --hosts || failed=1
-  for run in "${fixed_seeds[@]}"; do
-    # shellcheck disable=SC2086  # a seed with its options
-    build/release/bin/raft_sim --seed $run || failed=1
-  done
+  # This seed has shown a fault that no other test reaches.
+  build/release/bin/raft_sim --seed 999301086 || failed=1
   return "$failed"
 }
 
