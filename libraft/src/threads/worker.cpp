@@ -284,8 +284,7 @@ void Worker::wait_for_jobs(const Actor& actor) {
 }
 
 bool Worker::wait_for_calls(Actor& actor) {
-  if (!strand_) {
-    std::unique_lock lock(mutex_);
+  if (std::unique_lock lock(mutex_); !strand_ || is_closed_) {
     changed_.wait(lock, [this] { return !has_turn_; });
     return actor.jobs_ == 0;
   }

@@ -117,7 +117,7 @@ class LIBRAFT_EXPORT Worker {
   /// Waits until the actor has no calls, and until the functions that are on the strand now have run. Returns true if
   /// it has no jobs either. Then it may be destroyed.
   ///
-  /// An executor of the user may have ended for lack of work. There, it only waits until no turn is left.
+  /// An executor of the user may have ended for lack of work. There, and after close(), it only waits for the turns.
   bool wait_for_calls(Actor& actor);
   /// Waits until no turn is left, nor a job of `actor` unless that is null. Returns false after `limit`.
   [[nodiscard]] bool wait_idle(const Actor* actor, Duration limit);
