@@ -256,6 +256,7 @@ void Node::verify(Duration timeout, Completion<Verification> done) {
 
 Status Node::status() const {
   Status status = parts_.board.status();
+  status.saving_bytes = parts_.reporter.saving();
   // Another group has measured meanwhile.
   if (const auto& shared = parts_.setup.sharing.space; shared && status.is_asleep) status.space = shared->space();
   const std::lock_guard lock(parts_.options_mutex);

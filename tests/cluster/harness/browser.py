@@ -6,6 +6,7 @@ import shutil
 import subprocess
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -52,7 +53,9 @@ class Page:
         """Says yes to the question of the page, and returns that question."""
         from selenium.webdriver.support.expected_conditions import alert_is_present
 
-        question: Any = wait_until(lambda: alert_is_present()(self.driver), "the page asks a question", interval_s=0.1)
+        make_condition: Any = alert_is_present  # it has no annotations
+        find: Callable[[], Any] = partial(make_condition(), self.driver)
+        question: Any = wait_until(find, "the page asks a question", interval_s=0.1)
         text = str(question.text)
         question.accept()
         return text
@@ -102,7 +105,8 @@ def browser(scratch: Path, certificate: Path | None = None, urls: Sequence[str] 
     if certificate:
         _import_certificate(scratch, certificate)
         environment["HOME"] = str(scratch)
-        choices = {f"{url},*": {"setting": {"filters": [{}]}} for url in urls}  # a user makes them in a dialog
+        # A user makes these in a dialog.
+        choices: dict[str, object] = {f"{url},*": {"setting": {"filters": [{}]}} for url in urls}
         options.add_experimental_option(
             "prefs", {"profile": {"content_settings": {"exceptions": {"auto_select_certificate": choices}}}})
     options.set_capability("goog:loggingPrefs", {"browser": "SEVERE"})

@@ -426,9 +426,7 @@ TEST_CASE_METHOD(TroubledHost, "a slow restore holds up neither the start of the
   HostSetup setup = troubled_setup();
   setup.start_timeout = 50ms;
   GroupHost& host = start(setup);
-  CHECK(comes_true([&] {
-    return host.unhealthy() == std::vector<UnhealthyGroup>{{{1}, "it is starting"}};
-  }));
+  CHECK(comes_true([&] { return host.unhealthy() == std::vector<UnhealthyGroup>{{{1}, "it is starting"}}; }));
   CHECK(count_up(host, 2) == "1");
   barrier->open();
   REQUIRE(comes_true([&] { return host.unhealthy().empty(); }));

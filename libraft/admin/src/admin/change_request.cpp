@@ -84,7 +84,7 @@ std::uint64_t ChangeRequest::number(std::string_view field, std::string_view wor
 
 std::vector<GroupId> ChangeRequest::groups(std::string_view list) {
   auto parsed = placement::parse_group_list(http::unwrapped(list));
-  if (!parsed) refuse("bad_groups", fmt::format("The groups {}.", placement::rule_broken_by(list)));
+  if (!parsed) refuse("bad_groups", fmt::format("The groups {}.", placement::kGroupListRule));
   return std::move(parsed).value_or(std::vector<GroupId>());
 }
 

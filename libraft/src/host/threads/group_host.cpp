@@ -159,7 +159,8 @@ std::error_code GroupHost::discard_set_aside(std::string_view id, std::string* r
 
 std::error_code GroupHost::force_discard_set_aside(std::string_view id, std::string* reason) {
   if (hosting::WorkerRuntime::is_any_needed_here()) return hosting::hand_out(hosting::deadlock_failure(), reason);
-  return wait_for_outcome(impl_->cluster.removals().discard(std::string(id), hosting::Removals::Discard::forced), reason);
+  return wait_for_outcome(impl_->cluster.removals().discard(std::string(id), hosting::Removals::Discard::forced),
+                          reason);
 }
 
 std::error_code GroupHost::set_options(const LiveOptions& change, std::string* reason) {
