@@ -219,12 +219,12 @@ class Ending : private Actor {
     RecoveryOptions options;
     options.timeout = 5s;
     return fleet_.await<Expected<RecoveryPlan>>(
-        [&](auto done) { recoveries_.begin(host, {.options = options, .done = done}); });
+        [&](const auto& done) { recoveries_.begin(host, {.options = options, .done = done}); });
   }
 
   void replace_lost_group(SimulatedHost& host, GroupId group) {
     if (calls_.backups.contains(group))
-      return static_cast<void>(fleet_.await([&](auto done) { calls_.restore(host, group, done); }));
+      return static_cast<void>(fleet_.await([&](const auto& done) { calls_.restore(host, group, done); }));
     stage_.waivers.insert(Waiver::group_given_up);
     fleet_.site.ledger.check_kept(fleet_.replicas());
     calls_.give_up(group);

@@ -139,7 +139,7 @@ void Incident::recover_alone() {
   }
   fleet_.run_for(1s);
   static_cast<void>(fleet_.await<Expected<RecoveryPlan>>(
-      [&](auto done) { recoveries_.begin(fleet_.host(survivor), {.done = done}); }, kOutage));
+      [&](const auto& done) { recoveries_.begin(fleet_.host(survivor), {.done = done}); }, kOutage));
   take_image_of_survivor();
   faults_.release();
   for (const NodeId id : fleet_.started) faults_.start(id);
@@ -249,14 +249,15 @@ bool Incident::discard_replica() {
   if (!fleet_.run_until([this] { return host().local() != nullptr; }, kPatience) || !may_lose_disk()) return false;
   stage_.strike(kind, victim_);
   fleet_.site.ledger.expect_histories(group_);  // so that a voter may give its replica up
-  Expected<> done = fleet_.await([this](auto end) { host().call(host().cluster()->removals().remove({group_}), end); });
+  Expected<> done =
+      fleet_.await([this](const auto& end) { host().call(host().cluster()->removals().remove({group_}), end); });
   if (done && random_.below(2) == 0) {
     host().crash();
     host().start();
     fleet_.run_until([this] { return host().local() != nullptr; }, kPatience);
   }
   if (done && host().local() != nullptr)
-    done = fleet_.await([this](auto end) { host().call(host().local()->create({group_}, {}), end); });
+    done = fleet_.await([this](const auto& end) { host().call(host().local()->create({group_}, {}), end); });
   if (!done)
     stage_.fail("iM5", fmt::format("host {} does not renew its replica: {}", victim_.value, done.error().reason));
   return true;
@@ -470,7 +471,7 @@ bool Incident::begin_drill() {
   host().start();
   fleet_.run_until([this] { return host().is_member(); }, kPatience);
   foreign_groups_ = {group_};
-  if (!fleet_.await([this](auto done) { calls_.restore(host(), group_, done); }))
+  if (!fleet_.await([this](const auto& done) { calls_.restore(host(), group_, done); }))
     stage_.fail("iM5", "a spare restores no backup");
   fleet_.site.ledger.expect_other_cluster(host().placement());
   for (std::uint64_t count = random_.below(8); count > 0; --count) clients_.write(host(), group_);

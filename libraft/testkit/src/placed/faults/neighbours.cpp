@@ -32,7 +32,7 @@ void Neighbours::found(std::size_t count, const std::vector<Peer>& members) {
   for (std::size_t i = 0; i < count; ++i) start(fleet_.neighbours.at(i), members);
   SimulatedHost& first = fleet_.neighbours.front();
   if (first.cluster() == nullptr) return;
-  static_cast<void>(fleet_.await([&](auto done) {
+  static_cast<void>(fleet_.await([&](const auto& done) {
     first.cluster()->placer().run(placement::Create{{kGroupOfNeighbours}, count}, kPatience, done);
   }));
   fleet_.site.ledger.expect_other_cluster(first.placement());
@@ -109,7 +109,7 @@ void Neighbours::bootstrap_beside_import(GroupId group) {
   SimulatedHost& survivor = fleet_.neighbours.back();
   stage_.strike("operator.import", survivor.id());
   for (SimulatedHost& each : fleet_.neighbours) start(each, members);
-  static_cast<void>(fleet_.await([&](auto done) { calls_.restore(survivor, group, done); }));
+  static_cast<void>(fleet_.await([&](const auto& done) { calls_.restore(survivor, group, done); }));
   fleet_.run_until([&] { return survivor.status({}).commit != LogIndex{}; }, kPatience);
   fleet_.site.ledger.expect_other_cluster(survivor.placement());
   clients_.write(survivor, group);

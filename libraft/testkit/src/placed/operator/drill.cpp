@@ -375,7 +375,7 @@ class Drill : private Actor {
   [[nodiscard]] Expected<> outcome_of(
       task::Task<Expected<>> call, const std::function<void()>& after_event = [] {}) {
     Expected<> outcome =
-        fleet_.await([&](auto done) { witness_.call(std::move(call), done); }, 2 * kPatience, after_event);
+        fleet_.await([&](const auto& done) { witness_.call(std::move(call), done); }, 2 * kPatience, after_event);
     stage_.trace(fmt::format("the call on host {}: {}", witness_.id().value, reason_or_done(outcome)));
     return outcome;
   }

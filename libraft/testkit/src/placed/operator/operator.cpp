@@ -221,7 +221,8 @@ bool Operator::complete(const placement::Operation& operation, NodeId except) {
       fleet_.run_for(10ms);
       continue;
     }
-    const Expected<> done = fleet_.await([&](auto then) { host.cluster()->placer().run(operation, 2s, then); }, 5s);
+    const Expected<> done =
+        fleet_.await([&](const auto& then) { host.cluster()->placer().run(operation, 2s, then); }, 5s);
     reason = reason_or_done(done);
     stage.trace(fmt::format("{} on host {}: {}", name_of(operation), host.id().value, reason));
     if (done || done.error().error == errc::invalid_argument) return done.has_value();
