@@ -106,6 +106,12 @@ Task<Expected<std::vector<ReplicaMove>>> dry_run_task(HostCluster& cluster, plac
 
 // The two ways to run them.
 
+// At -O3, GCC 16 takes the inactive member of a moved std::expected for one that is read.
+#if defined(__GNUC__) && !defined(__clang__)
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
+#endif
+
 std::error_code block_on(Task<Expected<>> task, std::string* reason) {
   if (hosting::WorkerRuntime::is_any_needed_here()) return hand_out(hosting::deadlock_failure(), reason);
   return hand_out(hosting::wait_for(std::move(task)), reason);
@@ -157,6 +163,10 @@ void spawn_call(HostCluster& cluster, Task<T> task, Done done) {
   if (!process_of(cluster).calls().spawn(task::race(std::move(task), call->end), end, fail))
     end(hosting::stop_failure());
 }
+
+#if defined(__GNUC__) && !defined(__clang__)
+#pragma GCC diagnostic pop
+#endif
 
 }  // namespace
 
