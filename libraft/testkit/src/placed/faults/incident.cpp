@@ -233,8 +233,9 @@ void Incident::take_disk() {
   needs_recovery_ = needs_recovery_ || !calls_.single_voters.empty() || fleet_.placement_needs(victim_);
 }
 
-/// The host goes on with its open files for a while.
+/// The host goes on with its open files for a while, and may start its replica of the placement again, empty.
 void Incident::delete_folder() {
+  fleet_.site.meetings.allow_leaving(victim_);
   fleet_.destroy_data([this] { host().machine.disk.disk.files().erase_all(); });
   for (GroupWatch& watch : fleet_.site.groups) watch.on(victim_).watchers.on_folder_deleted(victim_);
   for (std::uint64_t ticks = random_.below(40); ticks > 0; --ticks) {
