@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from .sandbox import SandboxUnavailable, hide_later_mounts
 from .shell import Shell
 
 
@@ -54,6 +55,11 @@ def loop_volume(shell: Shell, kind: str, size_mib: int, options: str = "defaults
 
     if os.geteuid() != 0:
         pytest.skip("a loop device needs root")
+    # The sandbox of another test would copy the mount. The file system would then outlast `umount`.
+    try:
+        hide_later_mounts()
+    except SandboxUnavailable as reason:
+        pytest.skip(str(reason))
     image, folder = shell.cwd / "disk", shell.cwd / "mounted"
     folder.mkdir()
     shell.run("truncate", "--size", f"{size_mib}M", image)

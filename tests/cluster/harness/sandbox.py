@@ -61,6 +61,15 @@ class Sandbox:
             raise SandboxUnavailable(f"this system refuses `mount {' '.join(arguments)}`: {result.stderr.strip()}")
 
 
+def hide_later_mounts() -> None:
+    """Gives this thread, and the processes that it starts from now on, a mount table of their own."""
+    try:
+        _unshare(CLONE_NEWNS)
+    except OSError as error:
+        raise SandboxUnavailable(f"this system allows no namespaces: {error}") from error
+    Sandbox._mount("--make-rprivate", "/")
+
+
 @functools.cache
 def _gain_privileges() -> None:
     """Becomes root of a new user namespace. Where there are none, the real root goes on without one."""
