@@ -158,7 +158,8 @@ def test_faults_of_nodes_are_named_and_clear_after_their_cure(cluster, sandbox, 
     for other in others:
         other.kill()
     with operator.until_cured("no_leader", node.name, rf"{node.name} knows no leader"):
-        cluster.start_nodes(others)
+        for other in others:
+            other.start()
 
     cluster.stop_nodes()
     node.wipe()
@@ -194,9 +195,15 @@ def test_faults_of_nodes_are_named_and_clear_after_their_cure(cluster, sandbox, 
     cluster.write("large", "x" * 500_000)
     for each in cluster.awake():
         assert each.admin("POST", "/raft/options", {"snapshotBytesPerSecondMax": 20_000}).status == 200
-    operator.finds("unreachable", slow.name, "does not answer")  # the leader keeps its log for one that answers
-    for each in cluster.awake():
-        each.take_snapshot()
+    large_at = cluster.leader().status()["commitIndex"]
+
+    def is_compacted():  # the leader keeps its log for a member that has answered lately
+        cluster.write("small", "x")
+        for each in cluster.awake():
+            each.take_snapshot()
+        return all(each.status()["logBaseIndex"] >= large_at for each in cluster.awake())
+
+    wait_until(is_compacted, "only snapshots have the large value", interval_s=0.2)
     slow.start()
     with operator.until_cured("behind", slow.name, rf"{slow.name} lags \(it receives a snapshot\)"):
         for each in cluster.others(slow):
