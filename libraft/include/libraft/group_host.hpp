@@ -182,6 +182,8 @@ struct HostSummary {
   bool is_contradicted = false;
   /// What is wrong with the host and its groups. Groups with the same kind of problem on the same member share one.
   std::vector<Problem> problems = {};
+  /// The number of groups with each impairment that occurs.
+  std::map<Impairment, std::size_t> impairments = {};
   std::map<NodeId, FollowerSummary> followers = {};  ///< of the groups that this host leads
   std::optional<Versions> versions = {};             ///< the lowest ones of its groups; nullopt if none has a log
   /// The Status::own_versions of its groups.

@@ -95,6 +95,7 @@ void add_status(const Status& status, HostSummary& summary, std::uint64_t voters
   std::vector<Problem> problems = problems_of_group(status, voters_wanted);
   if (std::ranges::any_of(problems, is_unhealthy)) ++summary.unhealthy;
   for (Problem& problem : problems) fold(std::move(problem), status.identity.group, summary);
+  if (status.impairment != Impairment::none) ++summary.impairments[status.impairment];
   summary.divergences += status.divergences.size();
   if (status.state == NodeState::running && status.applied < status.commit)
     summary.entries_to_apply += status.commit.value - status.applied.value;
