@@ -84,6 +84,11 @@ void Loader::load_folder() {
   const std::filesystem::path old_dir = dir.empty() ? config_.data_dir : path_of(dir);
   const std::filesystem::path old_folder = old_dir / path_of(name.value_or(config_.node_id));
   std::error_code ignored;
+  // The name belongs to the node's id, and no setting can spell white space at its edge any more.
+  if (name && !name->contains('"') && !name->contains('\'') && !std::filesystem::exists(config_.folder(), ignored) &&
+      std::filesystem::exists(config_.data_dir / path_of(*name), ignored)) {
+    config_.node_id = *name;
+  }
   if (old_folder == config_.folder() || !std::filesystem::exists(old_folder, ignored)) return;
   fail(fmt::format(
       "RAFT_DATA_DIR and NODE_ID name the folder {}, but a release before 0.4.0 has made {} from them. If "

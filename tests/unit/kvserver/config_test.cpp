@@ -409,6 +409,17 @@ TEST_CASE("data in a folder whose name an older release took literally are not l
   CHECK(config_of(quoted).peers.at(0).name == "\"n2\"");
 }
 
+TEST_CASE("a name keeps the white space that an older release has put into its folder") {
+  const libraft::test::TemporaryDirectory root;
+  const std::string name = GENERATE("n1 ", " n1", "n1\r");
+  const Variables given{{"RAFT_DATA_DIR", root.path()}, {"NODE_ID", name}};
+  CHECK(config_of(given).node_id == "n1");
+  std::filesystem::create_directories(root.path() + "/" + name);
+  CHECK(config_of(given).node_id == name);
+  std::filesystem::create_directories(root.path() + "/n1");
+  CHECK_THAT(error_of(given), libraft::test::contains_text("before 0.4.0"));
+}
+
 TEST_CASE("a comment behind the name of a new cluster is refused") {
   const libraft::test::TemporaryDirectory root;
   const Variables given{{"RAFT_DATA_DIR", root.path()}, {"NODE_ID", "n1"}, {"KV_CLUSTER", "orders # prod"}};
