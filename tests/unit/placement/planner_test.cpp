@@ -161,6 +161,16 @@ TEST_CASE_METHOD(Planned, "a group that grows keeps a draining host in its targe
   CHECK(map.find(GroupId{1})->future().voters == std::vector<NodeId>{{1}, {2}});
 }
 
+TEST_CASE_METHOD(Planned, "a learner succeeds a voter only if no other host can") {
+  const std::uint64_t count = GENERATE(4u, 5u);
+  for (std::uint64_t id = 1; id <= count; ++id) add_host(id);
+  apply(ReportGroup{{1}, {{{1}, "host:1"}, {{2}, "host:2"}, {{3}, "host:3"}}, {{{4}, "host:4"}}, {7}, {5}, {}});
+  apply(DrainHost{{3}});
+  apply(plan(map, hosts, {}).at(0));
+  CHECK(first().future().voters == std::vector<NodeId>{{1}, {2}, {count}});
+  CHECK(first().future().learners.size() == count - 4);
+}
+
 TEST_CASE_METHOD(Planned, "a host that is down is removed only after the end of a move that has had it as a target") {
   for (std::uint64_t id = 1; id <= 3; ++id) add_host(id);
   create(1);

@@ -96,11 +96,20 @@ class GroupRules {
     });
   }
 
+  /// A learner gets a vote only if no other host can. An operator has added it, or a recovery has cut its move short.
+  [[nodiscard]] NodeId best_host(const ReplicaSet& others, bool is_for_voter) const {
+    const NodeId host = draft_.best_host({id_, group_, others});
+    if (host != NodeId{} || !is_for_voter || others.learners.empty()) return host;
+    const ReplicaSet voters{others.voters, {}};
+    return draft_.best_host({id_, group_, voters});
+  }
+
   /// Adds voters until the group has as many as it should, or no host is left.
   void fill(ReplicaSet& set) const {
     while (set.voters.size() < group_.factor) {
-      const NodeId host = draft_.best_host({id_, group_, set});
+      const NodeId host = best_host(set, true);
       if (host == NodeId{}) return;
+      std::erase(set.learners, host);
       set.voters.insert(std::ranges::upper_bound(set.voters, host), host);
     }
   }
@@ -140,7 +149,8 @@ class GroupRules {
       if (draft_[host].is_active && !(is_lost(host) && group_.members.has(host) && draft_.has_quorum(group_))) continue;
       ReplicaSet others = set_;
       std::erase(others.voters, host);
-      if (const NodeId successor = draft_.best_host({id_, group_, others}); successor != NodeId{}) {
+      if (const NodeId successor = best_host(others, contains(set_.voters, host)); successor != NodeId{}) {
+        std::erase(set_.learners, successor);
         set_.replace(host, successor);
       } else if ((draft_[host].is_down || is_lost(host)) && contains(set_.voters, host)) {
         free_leavers(host);
