@@ -333,6 +333,13 @@ class Agent::Round {
     Move& move = agent_.replicas_[group].move.emplace(goes_on ? *before_.move : Move{entry.revision, status.term});
     if (!move.is_confirmed) return steps_.confirmations.push_back(group);
     const Configuration& members = status.configuration;
+    // On a copy, no new address is stored beside an old one (decision 70). So those who leave get theirs first.
+    const Peer* const own = core::find(members, self_);
+    if (own != nullptr && peers_of({self_}, members).front().address != own->address) {
+      const Membership readdressed = goal_of(replica_set_of(members.voters, members.learners), members);
+      if (members.outgoing_voters.empty()) steps_.changes.push_back({group, readdressed, status.configuration_at});
+      return;
+    }
     // A leader that removes itself steps down with commands in flight, and may never learn their outcome.
     if (const NodeId heir = successor_of(status, entry, map_);
         heir != NodeId{} && !std::exchange(move.has_handed_over, true)) {

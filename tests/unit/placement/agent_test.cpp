@@ -355,6 +355,23 @@ TEST_CASE_METHOD(OneReplica, "a replica on a copy gives the map no address, even
   CHECK(map.find(NodeId{3})->address.empty());
 }
 
+TEST_CASE_METHOD(OneReplica, "a group that was copied during a move gets all new addresses before a member leaves") {
+  for (std::uint64_t id = 1; id <= 4; ++id) map.hosts[{id}] = {.address = "copy", .has_moved = true};
+  replica.role = Role::leader;
+  replica.configuration.learners = {{{4}, "host"}};
+  replica.configuration.goal = Membership{{{{2}, "host"}, {{3}, "host"}, {{4}, "host"}}, {}};
+  entry.target = entry.members;
+  round();
+  agent.on_confirmed({1});
+  const Membership first = round().changes.at(0).goal;
+  CHECK(first.voters == std::vector<Peer>{{{1}, "copy"}, {{2}, "copy"}, {{3}, "copy"}});
+  CHECK(first.learners == std::vector<Peer>{{{4}, "copy"}});
+  replica.configuration.voters = first.voters;
+  replica.configuration.learners = first.learners;
+  replica.configuration.goal.reset();
+  CHECK(round().changes.at(0).goal.learners.empty());
+}
+
 TEST_CASE_METHOD(OneReplica, "a replica on a copy gets only addresses that the map vouches for") {
   replica.address_mismatch = "it has moved";
   map.hosts[{2}] = {.address = "copy"};
