@@ -308,10 +308,15 @@ class Ending : private Actor {
       };
       if (map->find(group) != nullptr || std::none_of(fleet_.hosts.begin(), fleet_.hosts.end(), has_had_it)) continue;
       forgotten.push_back(group);
-      calls_.ask(*leader, placement::Create{{group}, calls_.factor_of(group)});
     }
-    if (forgotten.empty()) return;
-    fleet_.run_for(2s);
+    // The leader may have just been removed, so the next one is asked too.
+    for (int round = 0; round < 2 && !forgotten.empty(); ++round) {
+      for (const GroupId group : forgotten) {
+        if (SimulatedHost* const asked = fleet_.placement_leader())
+          calls_.ask(*asked, placement::Create{{group}, calls_.factor_of(group)});
+      }
+      fleet_.run_for(2s);
+    }
     if (is_bootstrap_blocked(forgotten)) recover_groups();
   }
 

@@ -252,6 +252,7 @@ bool Incident::discard_replica() {
   fleet_.site.ledger.expect_histories(group_);  // so that a voter may give its replica up
   Expected<> done =
       fleet_.await([this](const auto& end) { host().call(host().cluster()->removals().remove({group_}), end); });
+  if (done) fleet_.destroy_data([this] { host().machine.disk.delete_state(group_); });  // as groups.md says
   if (done && random_.below(2) == 0) {
     host().crash();
     host().start();

@@ -196,6 +196,9 @@ void PassingFaults::tend() {
     SimulatedHost& host = fleet_.host(place.first);
     if (host.local() == nullptr || host.status(place.second).state != NodeState::stopped || random_.below(8) != 0)
       return false;
+    // `groups_exist` would be a lie for a group that has never had a leader.
+    const auto has_log = [&place](const SimulatedHost& each) { return each.status(place.second).log_last != LogId{}; };
+    if (std::ranges::none_of(fleet_.hosts, has_log)) return false;
     host.call(host.local()->create({place.second}, {.groups_exist = true}),
               [this, id = host.id()](const Expected<>& done) {
                 if (!done) broken_.insert(id);
