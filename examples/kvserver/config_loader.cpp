@@ -84,8 +84,9 @@ void Loader::load_folder() {
   const std::filesystem::path old_dir = dir.empty() ? config_.data_dir : path_of(dir);
   const std::filesystem::path old_folder = old_dir / path_of(name.value_or(config_.node_id));
   std::error_code ignored;
-  // The name belongs to the node's id, and no setting can spell white space at its edge any more.
-  if (name && !name->contains('"') && !name->contains('\'') && !std::filesystem::exists(config_.folder(), ignored) &&
+  // Renaming cannot help a node that has joined: its id comes from the name, with any white space at its edge.
+  if (name && text("KV_JOIN") && !name->contains('"') && !name->contains('\'') &&
+      !std::filesystem::exists(config_.folder(), ignored) &&
       std::filesystem::exists(config_.data_dir / path_of(*name), ignored)) {
     config_.node_id = *name;
   }

@@ -409,13 +409,15 @@ TEST_CASE("data in a folder whose name an older release took literally are not l
   CHECK(config_of(quoted).peers.at(0).name == "\"n2\"");
 }
 
-TEST_CASE("a name keeps the white space that an older release has put into its folder") {
+TEST_CASE("a node that has joined keeps the white space that an older release has put into its name") {
   const libraft::test::TemporaryDirectory root;
   const std::string name = GENERATE("n1 ", " n1", "n1\r");
-  const Variables given{{"RAFT_DATA_DIR", root.path()}, {"NODE_ID", name}};
+  const Variables given{{"RAFT_DATA_DIR", root.path()}, {"NODE_ID", name}, {"KV_JOIN", "http://localhost:9082"}};
   CHECK(config_of(given).node_id == "n1");
   std::filesystem::create_directories(root.path() + "/" + name);
-  CHECK(config_of(given).node_id == name);
+  CHECK(config_of(given).self.name == name);
+  CHECK_THAT(error_of({{"RAFT_DATA_DIR", root.path()}, {"NODE_ID", name}}),
+             libraft::test::contains_text("before 0.4.0"));
   std::filesystem::create_directories(root.path() + "/n1");
   CHECK_THAT(error_of(given), libraft::test::contains_text("before 0.4.0"));
 }
