@@ -246,8 +246,9 @@ stage_simulate() {
   simulate release 10 rare-faults --faults clock.wall,options.sleep --seconds 2 || failed=1
   simulate release 10 rare-faults --placement --faults disk.image_of_survivor || failed=1
   simulate release 200 hosts --hosts || failed=1
-  # This seed has shown a fault that no other test reaches.
+  # These seeds have shown faults that no other test reaches.
   build/release/bin/raft_sim --seed 999301086 || failed=1
+  build/release/bin/raft_sim --seed 999914690 || failed=1
   return "$failed"
 }
 

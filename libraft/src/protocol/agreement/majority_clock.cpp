@@ -37,7 +37,7 @@ void MajorityClock::adjust(const Configuration& members, const Clocks& clocks, D
   has_quorum_since_ = range ? std::min(has_quorum_since_, clocks.boot) : kNever;
   const auto is_missing = [&](const Peer& voter) { return !estimate(voter.id, clocks, age_max); };
   is_running_ =
-      range && (is_running_ || range->upper - range->lower <= kErrorMax || clocks.boot - has_quorum_since_ > patience ||
+      range && (is_running_ || range->upper - range->lower <= patience || clocks.boot - has_quorum_since_ > patience ||
                 std::ranges::none_of(members.voters, is_missing));
   if (!range || !is_running_) return;
   const Micros boot = since_boot(clocks.boot);
